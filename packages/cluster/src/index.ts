@@ -98,7 +98,7 @@ export {
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
-export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
+export { type DashboardCommand, needsDashboardCharts, readDashboardCommand } from "./meta/dashboards.ts";
 export { MetaStore } from "./meta/meta-store.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { MAX_RULE_INSTANCES, type PendingChanges, type PendingInstance } from "./meta/pending-alerts.ts";

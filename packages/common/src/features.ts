@@ -219,6 +219,8 @@ export const FEATURES = {
   alertManagement: 6,
   /** Alert rules with FOR, WHERE or conditions on the time of a run. The meta group keeps pending instances. */
   alertConditions: 6,
+  /** Dashboards with bars, XY plots or a calendar range. */
+  dashboardCharts: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

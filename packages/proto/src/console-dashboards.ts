@@ -9,13 +9,20 @@ export interface Dashboard {
   readonly panels: readonly Panel[];
 }
 
-/** A period that ends now, or a fixed half-open one in milliseconds since 1970. All numbers are integers. */
-export type DashboardRange = { readonly lastMs: number } | { readonly fromMs: number; readonly toMs: number };
+/** A period that ends now, one of the calendar, or a fixed half-open one in milliseconds since 1970. All numbers are integers. */
+export type DashboardRange =
+  | { readonly lastMs: number }
+  | { readonly calendar: CalendarRange }
+  | { readonly fromMs: number; readonly toMs: number };
+
+/** In the time zone of the viewer. All but `yesterday` end now. Saving one requires the feature `dashboardCharts`. */
+export type CalendarRange = "today" | "yesterday" | "thisMonth" | "thisYear";
 
 export interface Panel {
   /** At most 100 characters. */
   readonly title: string;
-  readonly kind: "plot" | "value" | "table";
+  /** Saving `bars` or `xy` requires the feature `dashboardCharts`. */
+  readonly kind: "plot" | "bars" | "xy" | "value" | "table";
   /** One statement that only reads, of at most 8,000 characters. */
   readonly sql: string;
   readonly isWide?: boolean;
@@ -93,6 +100,8 @@ export interface PanelResult {
   readonly nowMs: number;
   /** The half-open range that was read, in ticks as decimal numbers. Absent if the statement has none. */
   readonly range?: { readonly from: string; readonly to: string };
+  /** Set if the rows are the time windows of GROUP BY. */
+  readonly windows?: ResultWindows;
   /** True if the statement has time bounds of its own, which replace the dashboard's range. */
   readonly hasOwnRange: boolean;
   /** The time of the newest point of the series that the statement reads. Absent for a range that is in the past. */
@@ -101,12 +110,34 @@ export interface PanelResult {
   readonly oldest?: { readonly series: string; readonly timeMs: number };
   /** True if a condition or LIMIT may have removed points after the last row, whose values then do not hold. */
   readonly mayEndEarly?: boolean;
-  /** True if a plot had too many points, so that the rows have only the extremes and ends of short windows. */
+  /** True if a plot had too many points, so that the rows have only the extremes and ends of short windows, or for `xy` a sample. */
   readonly isReduced: boolean;
   /** True if rows or columns beyond a limit are missing. The first note then says so. */
   readonly isTruncated: boolean;
   readonly notes: readonly string[];
 }
+
+/** Describes the time windows of a result. All times and lengths are ticks, as decimal numbers. */
+export interface ResultWindows {
+  /** The usual length of a window, or the step of windows that overlap. Calendar windows are a little longer or shorter. */
+  readonly length: string;
+  /** True if the time of a row is the end of its window, instead of the start. */
+  readonly isLabeledByEnd: boolean;
+  /** Set if the range starts inside a window. The rows before a time then lack their earlier points. */
+  readonly partialStart?: { readonly rowsBefore: string; readonly countedFrom: string };
+  /** Set if the range ends inside a window. Without `countedUntil`, these windows have not ended yet. */
+  readonly partialEnd?: { readonly rowsFrom: string; readonly countedUntil?: string };
+}
+
+/** The body of `POST console/windows`, which describes the windows of a result of `/sql`. The statement is not run. */
+export interface WindowsRequest {
+  readonly sql: string;
+  readonly zone: string;
+  /** How long ago the statement ran, which gives the value of its `now()`. */
+  readonly ageMs: number;
+}
+
+export type WindowsResponse = Pick<PanelResult, "windows">;
 
 /** The body of `POST console/units`, which gives other plots the units of panels. The statement is not run. */
 export interface UnitsRequest {

@@ -214,7 +214,7 @@ describe.skipIf(!hasChromium)("the explorer", () => {
       `${paths[6]} is BLOB, which cannot be drawn. Last value, at 1970-01-01 00:00:00.001: 0xcafe`,
       `${TEMPERATURE} `,
     ]);
-    await page.getByRole("list", { name: "Values of the bands" }).getByText(markup).waitFor();
+    await page.getByRole("list", { name: "Legend" }).getByText(markup).waitFor();
     expect([await plotOf(page).count(), await page.locator("main img").count()]).toEqual([1, 0]);
     expect(await accessibilityProblems(page)).toEqual([]);
   });

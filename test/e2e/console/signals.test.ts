@@ -74,7 +74,7 @@ describe.skipIf(!hasChromium)("the signals of a machine", () => {
   it("have a band for each text, which marks a state of one second, and a scale for each unit", async () => {
     const page = await open(["state", "phase", "pressure", "power"], 1000, 11_000);
     expect(await readAt(page, 0.5)).toContain(`${PRESS}.state off as of 1970-01-01 00:26:40`);
-    expect(await itemsOf(page, "Values of the bands")).toEqual(["(brief changes)", "idle", "off", "running"]);
+    expect(await itemsOf(page, "Legend")).toEqual(["(brief changes)", "idle", "off", "running"]);
     expect(await itemsOf(page, "Scales and bands")).toEqual([
       "press.pressure (bar)",
       `press.power (${MARKUP})`,

@@ -47,7 +47,8 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/backup/{backup,carried-properties}.test.ts", packages: ["backup", "object-store", "bulk"] },
   { files: "test/e2e/client/{bad-input,unread-results}.test.ts", packages: ["client", "rpc", "server"] },
   {
-    files: "test/e2e/console/{access,alerts,dashboards,deletions,login,outages,reports,sites,watch-a-plant}.test.ts",
+    files:
+      "test/e2e/console/{access,alerts,charts,dashboards,deletions,login,outages,reports,sites,watch-a-plant}.test.ts",
     packages: ["console", "server"],
   },
   {

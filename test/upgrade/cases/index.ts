@@ -2,6 +2,7 @@ import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { alerts } from "./alerts.ts";
 import { archives } from "./archives.ts";
 import { composedClauses } from "./composed-clauses.ts";
+import { dashboardCharts } from "./dashboard-charts.ts";
 import { defaultPolicies } from "./default-policies.ts";
 import { deletedRows } from "./deleted-rows.ts";
 import { deviceTags } from "./device-tags.ts";
@@ -23,6 +24,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   alerts,
   archives,
   composedClauses,
+  dashboardCharts,
   defaultPolicies,
   deletedRows,
   deviceTags,

@@ -24,7 +24,7 @@ const LIMIT = v.message(v.pipe(v.number(), v.finite()), "must be a number");
 
 const PANEL = fields({
   title: text(0, 100),
-  kind: v.picklist(["plot", "value", "table"], "must be one of plot, value, table"),
+  kind: v.picklist(["plot", "value", "table", "bars", "xy"], "must be one of plot, value, table, bars, xy"),
   sql: text(1, 8000),
   isWide: v.optional(v.boolean("must be one of true, false")),
   lines: v.optional(v.picklist(["auto", "lines", "steps"], "must be one of auto, lines, steps")),
@@ -37,11 +37,17 @@ const PANEL = fields({
 
 const DASHBOARD = fields({
   name: text(1, 100),
-  range: v.custom(isObject, "must be an object with lastMs, or with fromMs and toMs"),
+  range: v.custom(isObject, "must be an object with lastMs, with calendar, or with fromMs and toMs"),
   panels: v.message(listOf(v.unknown(), MAX_PANELS), `must be a list of at most ${MAX_PANELS} panels`),
 } satisfies Record<keyof Dashboard, v.GenericSchema>);
 
 const RELATIVE_RANGE = fields({ lastMs: integer(1, MAX_MS) });
+const CALENDAR_RANGE = fields({
+  calendar: v.picklist(
+    ["today", "yesterday", "thisMonth", "thisYear"],
+    "must be one of today, yesterday, thisMonth, thisYear",
+  ),
+});
 const ABSOLUTE_RANGE = fields({ fromMs: integer(-MAX_MS, MAX_MS), toMs: integer(-MAX_MS, MAX_MS) });
 
 /** Returns a copy whose properties have a fixed order, so that equal dashboards have equal JSON. */
@@ -76,6 +82,7 @@ export function checkedPanel(value: unknown, subject: string): Panel {
 export function checkedRange(value: unknown): DashboardRange {
   const subject = "the time range";
   if (isObject(value) && "lastMs" in value) return checked(value, RELATIVE_RANGE, subject);
+  if (isObject(value) && "calendar" in value) return checked(value, CALENDAR_RANGE, subject);
   const range = checked(value, ABSOLUTE_RANGE, subject);
   if (range.fromMs >= range.toMs) throw invalid("the time range must end after it begins");
   return range;

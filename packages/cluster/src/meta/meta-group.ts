@@ -19,6 +19,7 @@ import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskSpace } from "../health/disk-watch.ts";
 import { decodeMetaCommand, type MetaCommand, PARTS } from "./command.ts";
+import { needsDashboardCharts } from "./dashboards.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
@@ -107,6 +108,8 @@ export class MetaGroup implements GroupReplica {
           this.#requireKnown("alerts", "does not support alerts");
         if (needsAlertManagement(command))
           this.#requireKnown("alertManagement", "cannot pause or replace alerts, or store one without a receiver");
+        if (command.kind === "saveDashboard" && needsDashboardCharts(command))
+          this.#requireKnown("dashboardCharts", "does not support bars, XY plots or calendar ranges in dashboards");
         const declared = PARTS[part];
         if ("feature" in declared) this.#requireKnown(declared.feature, declared.refusal);
         // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.

@@ -47,6 +47,8 @@ it.each([
   [{ constructor: 1 }, "unknown property 'constructor'"],
   [{ range: { fromMs: 2, toMs: 2 } }, "must end after it begins"],
   [{ range: { lastMs: "1h" } }, "'lastMs' of the time range"],
+  [{ range: { calendar: "tomorrow" } }, "one of today, yesterday, thisMonth, thisYear"],
+  [{ range: { calendar: "today", toMs: 1 } }, "unknown property 'toMs'"],
   [{ panels: [PANEL, null] }, "panel 2 must be a JSON object"],
   [{ panels: [{ ...PANEL, kind: "pie" }] }, "one of plot, value, table"],
   [{ panels: [{ ...PANEL, low: 2, high: 1 }] }, "above its high limit"],

@@ -7,14 +7,14 @@ import { asCallError } from "../api/calls.ts";
 import { useConsole } from "../ui/context.ts";
 import { counted } from "../ui/format.ts";
 import { Icon } from "../ui/icon.tsx";
-import { Empty, ErrorNotice, Notice } from "../ui/parts.tsx";
+import { Empty, ErrorNotice, Notice, Select } from "../ui/parts.tsx";
 import { href, replaceRoute } from "../ui/route.ts";
 import { type Change, changeSettings, insertPanel, keysOf, movePanel, replacePanel, saveChange } from "./changes.ts";
-import { Button, Select } from "./dialog.tsx";
+import { Button } from "./dialog.tsx";
 import { gridOf } from "./grid.ts";
 import { PanelView } from "./panel.tsx";
 import { PanelDialog } from "./panel-form.tsx";
-import { RECENT_MS, rangeText } from "./ranges.ts";
+import { rangeChoices, rangeParameters, rangeText } from "./ranges.ts";
 import { DeleteDialog, SettingsDialog } from "./settings.tsx";
 import { enterWall } from "./wall.tsx";
 
@@ -41,15 +41,12 @@ function exportJson(dashboard: Dashboard): void {
 
 function RangeSelect({ saved: { id, dashboard }, range }: Omit<BoardProps, "onSaved">): JSX.Element {
   const clock = useConsole();
-  const lengthOf = (each: DashboardRange): number => ("lastMs" in each ? each.lastMs : 0);
-  const savedMs = lengthOf(dashboard.range);
-  const lengths = [...new Set([savedMs, ...RECENT_MS])].sort((a, b) => a - b);
   return (
     <Select
       label="Time range"
-      options={lengths.map((lastMs) => [lastMs, rangeText(lastMs === savedMs ? dashboard.range : { lastMs }, clock)])}
-      value={lengthOf(range)}
-      set={(ms) => replaceRoute("dashboards", ms === savedMs ? { id } : { id, last: String(ms) })}
+      options={rangeChoices(dashboard.range).map((each) => [each, rangeText(each, clock)] as const)}
+      value={range}
+      set={(each) => replaceRoute("dashboards", each === dashboard.range ? { id } : { id, ...rangeParameters(each) })}
     />
   );
 }

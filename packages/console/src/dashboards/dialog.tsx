@@ -87,13 +87,13 @@ export function Button({ label, icon, look = "", onClick }: ButtonProps): JSX.El
   );
 }
 
-interface FieldProps<Value> {
+interface TextFieldProps {
   readonly label: string;
-  readonly value: Value;
-  readonly set: (value: Value) => void;
+  readonly value: string;
+  readonly set: (value: string) => void;
 }
 
-export function TextField({ label, value, set }: FieldProps<string>): JSX.Element {
+export function TextField({ label, value, set }: TextFieldProps): JSX.Element {
   return (
     <label>
       {label}
@@ -103,30 +103,6 @@ export function TextField({ label, value, set }: FieldProps<string>): JSX.Elemen
         value={value}
         onInput={({ currentTarget }) => set(currentTarget.value)}
       />
-    </label>
-  );
-}
-
-export function Select<Value>({
-  label,
-  value,
-  set,
-  options,
-}: FieldProps<Value> & { readonly options: readonly (readonly [Value, string])[] }): JSX.Element {
-  const choose = (at: number): void => options[at] && set(options[at][0]);
-  return (
-    <label>
-      <span>{label}</span>
-      <select
-        value={options.findIndex(([each]) => each === value)}
-        onChange={({ currentTarget }) => choose(currentTarget.selectedIndex)}
-      >
-        {options.map(([, text], at) => (
-          <option key={at} value={at}>
-            {text}
-          </option>
-        ))}
-      </select>
     </label>
   );
 }

@@ -48,7 +48,7 @@ function Entry({ saved: { id, owner, dashboard } }: { readonly saved: ConsoleDas
       <div class="board-sketch" style={{ gridTemplateRows: rows }} aria-hidden="true">
         {panels.map(({ kind }, at) => (
           <span key={at} style={{ gridColumn: spans[at] }}>
-            {kind === "value" ? "123" : <Icon name={kind === "plot" ? "overview" : "table"} />}
+            {kind === "value" ? "123" : <Icon name={kind === "plot" ? "overview" : kind} />}
           </span>
         ))}
       </div>

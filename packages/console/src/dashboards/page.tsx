@@ -10,7 +10,7 @@ import { isWall, type Route, useRoute } from "../ui/route.ts";
 import { Board } from "./board.tsx";
 import { loadDashboard } from "./changes.ts";
 import { DashboardList } from "./list.tsx";
-import { DEFAULT_RANGE, RECENT_MS } from "./ranges.ts";
+import { DEFAULT_RANGE, viewedRange } from "./ranges.ts";
 import { Wall } from "./wall.tsx";
 
 export { AddDialog } from "./panel-form.tsx";
@@ -34,8 +34,7 @@ function OpenDashboard({ id, route }: { readonly id: string; readonly route: Rou
     if (isConnected && polled.error !== undefined) polled.refresh();
   }, [isConnected]);
   const saved = written ?? polled.data;
-  const lastMs = Number(route.parameters.get("last"));
-  const range = RECENT_MS.includes(lastMs) ? { lastMs } : (saved?.dashboard.range ?? DEFAULT_RANGE);
+  const range = viewedRange(route.parameters, saved?.dashboard.range ?? DEFAULT_RANGE);
   if (isWall(route)) return <Wall saved={saved} range={range} error={polled.error} />;
   return (
     <Loaded of={polled}>{(data) => <Board key={id} saved={written ?? data} range={range} onSaved={onSaved} />}</Loaded>

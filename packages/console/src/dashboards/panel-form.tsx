@@ -1,25 +1,31 @@
 /* The dialogs that add or edit a panel. */
 
-import type { ConsoleDashboard, ConsoleDashboards, DashboardRange, Panel } from "@ringtide/proto";
+import type { CalendarRange, ConsoleDashboard, ConsoleDashboards, DashboardRange, Panel } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
 import type { Range } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
-import { Choice, Empty, Loaded } from "../ui/parts.tsx";
+import { Choice, Empty, Loaded, Select } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { CONFLICT, insertPanel, keysOf, NOT_FOUND, newId, replacePanel, saveChange, saveDashboard } from "./changes.ts";
-import { Dialog, MAX_NAME_LENGTH, Select, TextField } from "./dialog.tsx";
+import { Dialog, MAX_NAME_LENGTH, TextField } from "./dialog.tsx";
 import { PanelView } from "./panel.tsx";
 import { DEFAULT_RANGE, periodText, rangeAround } from "./ranges.ts";
 import { DEFAULT_STALE_MS } from "./readings.ts";
 
 const KINDS = [
   ["plot", "Plot"],
+  ["bars", "Bars"],
+  ["xy", "XY"],
   ["value", "Value"],
   ["table", "Table"],
 ] as const;
+const ADVICE: Partial<Record<Panel["kind"], string>> = {
+  bars: "Each row is a bar. For a bar per day, select an aggregate with GROUP BY time(1d).",
+  xy: "The first column with numbers is the x-axis. The others are drawn over it.",
+};
 const LINES = [
   ["auto", "Automatic"],
   ["lines", "Lines"],
@@ -85,6 +91,7 @@ function PanelForm({ panel, range, onChange }: FormProps): JSX.Element {
             Double width
           </label>
         </div>
+        {ADVICE[kind] && <small class="muted">{ADVICE[kind]}</small>}
         <div class="board-fields">
           <label>
             Unit
@@ -104,7 +111,7 @@ function PanelForm({ panel, range, onChange }: FormProps): JSX.Element {
               set={(lines) => set("lines", lines)}
             />
           )}
-          {kind !== "plot" &&
+          {(kind === "value" || kind === "table") &&
             NUMBERS.map(([key, label]) => (
               <NumberField
                 key={key}
@@ -191,7 +198,7 @@ export function PanelDialog({ base, at, range, onSaved, onClose }: PanelDialogPr
 export interface AddProps {
   readonly panel: Panel;
   /** The range that the user is looking at. */
-  readonly range?: Range;
+  readonly range?: Range | CalendarRange;
 }
 
 /** Adds a panel from another page, and opens its dashboard. */

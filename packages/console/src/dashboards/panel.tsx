@@ -5,10 +5,12 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useErrorBoundary, useMemo } from "preact/hooks";
 import { asCallError } from "../api/calls.ts";
 import { ResultPlot } from "../plot/result-plot.tsx";
+import { xColumnOf } from "../plot/result-xy.ts";
 import { ticksOf } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { ageText, sentence } from "../ui/format.ts";
 import { Badge, Empty, ErrorNotice, HintText, isHint, Loading } from "../ui/parts.tsx";
+import { isPast } from "./ranges.ts";
 import { staleText } from "./readings.ts";
 import { usePanelResult } from "./results.ts";
 import { type ContentProps, ResultTable, Values } from "./values.tsx";
@@ -33,6 +35,7 @@ function Content(props: ContentProps): JSX.Element {
   if (rows.length + before.length === 0) return <Empty icon="explorer" title="No data" />;
   if (panel.kind === "value") return <Values {...props} />;
   if (panel.kind === "table") return <ResultTable {...props} />;
+  const xColumn = panel.kind === "xy" ? xColumnOf(columns) : -1;
   return (
     <ResultPlot
       label={`Plot of ${panel.title}`}
@@ -42,8 +45,9 @@ function Content(props: ContentProps): JSX.Element {
       range={range && { from: BigInt(range.from), to: BigInt(range.to) }}
       // The last row of a truncated or filtered result must not be held until the end of the range.
       now={result.isTruncated || result.mayEndEarly ? 0n : ticksOf(result.nowMs, clock)}
-      lines={panel.lines ?? "auto"}
-      units={result.units.map((unit) => panel.unit ?? unit)}
+      style={panel.kind === "plot" ? panel.lines : panel.kind}
+      windows={result.windows}
+      units={result.units.map((unit, at) => (at === xColumn ? unit : (panel.unit ?? unit)))}
       rowUnits={result.rowUnits?.map((unit) => panel.unit ?? unit)}
       isReduced={result.isReduced}
       isCompact
@@ -54,14 +58,13 @@ function Content(props: ContentProps): JSX.Element {
 export function PanelView({ panel: saved, range, isWall = false, span, children }: PanelProps): JSX.Element {
   const { result, error, outdatedMs } = usePanelResult(saved, range);
   // The values of a range in the past are old on purpose.
-  const isPast = "toMs" in range && result?.hasOwnRange === false && range.toMs < result.nowMs;
-  const panel = isPast ? { ...saved, staleAfterMs: 0 } : saved;
+  const panel = result?.hasOwnRange === false && isPast(range, result.nowMs) ? { ...saved, staleAfterMs: 0 } : saved;
   // The header is rendered every second, but the content only when it changes.
   const content = useMemo(
     () => result && <Content panel={panel} result={result} isWall={isWall} />,
     [result, JSON.stringify(panel), isWall],
   );
-  const marksEachValue = result?.rowUnits !== undefined && panel.kind !== "plot";
+  const marksEachValue = result?.rowUnits !== undefined && (panel.kind === "value" || panel.kind === "table");
   const stale =
     result?.newestMs === undefined || marksEachValue ? undefined : staleText(result.nowMs - result.newestMs, panel);
   const state = outdatedMs !== undefined || error !== undefined ? "outdated" : stale ? "stale" : "";

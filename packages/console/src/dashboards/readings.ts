@@ -1,9 +1,11 @@
 /* Finds the values in a result, formats them, and compares them with the limits of their panel. */
 
 import type { Panel, PanelResult } from "@ringtide/proto";
-import type { Cell } from "../api/sql.ts";
+import type { Cell, Row } from "../api/sql.ts";
+import { isNumeric } from "../plot/curve.ts";
 import { shortLabels } from "../plot/names.ts";
 import { type Clock, parseTime, timeText } from "../plot/time.ts";
+import { partialReasonOf } from "../plot/windows.ts";
 import { ageText } from "../ui/format.ts";
 import { millisecondsOf } from "./ranges.ts";
 
@@ -17,14 +19,19 @@ export interface Reading {
   readonly unit: string | null | undefined;
   /** Only a single point has an age. */
   readonly ageMs?: number;
+  /** Why the window of the value is partial. */
+  readonly partial?: string | undefined;
 }
 
-export function isNumeric(type: string): boolean {
-  return /^(INT32|INT64|FLOAT|DOUBLE)$/.test(type);
+/** Returns a function that says why the window of a row is partial. */
+export function partialRowsOf({ windows }: PanelResult, clock: Clock): (row: Row) => string | undefined {
+  const reasonAt = partialReasonOf(windows, clock);
+  return ([time]) => windows && reasonAt(parseTime(String(time), clock) ?? 0n);
 }
 
 /** Returns each series of SELECT LAST, or else the newest value of each column for each device or tag set. */
-export function readingsOf({ columns, rows, units, rowUnits, nowMs }: PanelResult, clock: Clock): Reading[] {
+export function readingsOf(result: PanelResult, clock: Clock): Reading[] {
+  const { columns, rows, units, rowUnits, nowMs } = result;
   const msOf = (cell: Cell | undefined): number => millisecondsOf(parseTime(String(cell), clock) ?? 0n, clock);
   if (rowUnits !== undefined)
     return rows.map(([time, name, cell = null, type], at) => ({
@@ -41,6 +48,7 @@ export function readingsOf({ columns, rows, units, rowUnits, nowMs }: PanelResul
   );
   const ordered = firstKey === 0 ? rows : rows.toSorted((a, b) => msOf(a[0]) - msOf(b[0]));
   const readings = new Map<string, Reading>();
+  const partialOf = partialRowsOf(result, clock);
   for (const [index, row] of ordered.entries()) {
     const keys = row.slice(firstKey, firstValue).map(String);
     for (const [at, { name, type }] of columns.entries()) {
@@ -48,7 +56,7 @@ export function readingsOf({ columns, rows, units, rowUnits, nowMs }: PanelResul
       const cell = row[at] ?? null;
       if (at < firstValue || (cell === null && readings.has(id))) continue;
       const parts = keys.length > 0 && columns.length === firstValue + 1 ? keys : [...keys, name];
-      readings.set(id, { name: parts.join(" "), cell, type, unit: units[at] });
+      readings.set(id, { name: parts.join(" "), cell, type, unit: units[at], partial: partialOf(row) });
     }
   }
   return [...readings.values()];

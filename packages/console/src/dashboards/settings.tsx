@@ -7,10 +7,11 @@ import { CallError, call } from "../api/calls.ts";
 import { parseTime, ticksOf, timeText } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { counted } from "../ui/format.ts";
+import { Select } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { newId, saveDashboard } from "./changes.ts";
-import { Dialog, Select, TextField } from "./dialog.tsx";
-import { millisecondsOf, RECENT_MS, rangeText } from "./ranges.ts";
+import { Dialog, TextField } from "./dialog.tsx";
+import { millisecondsOf, rangeChoices, rangeText } from "./ranges.ts";
 
 interface SettingsProps {
   readonly title: string;
@@ -20,18 +21,17 @@ interface SettingsProps {
   readonly onClose: () => void;
 }
 
-const FIXED = 0;
-
 export function SettingsDialog({ title, initial, save, onClose }: SettingsProps): JSX.Element {
   const clock = useConsole();
   const old = initial.range;
   const [id] = useState(newId);
   const [name, setName] = useState(initial.name);
-  const [lastMs, setLastMs] = useState("lastMs" in old ? old.lastMs : FIXED);
+  // Undefined for a fixed range.
+  const [moving, setMoving] = useState<DashboardRange | undefined>("fromMs" in old ? undefined : old);
   const [from, setFrom] = useState("fromMs" in old ? timeText(ticksOf(old.fromMs, clock), clock) : "");
   const [to, setTo] = useState("toMs" in old ? timeText(ticksOf(old.toMs, clock), clock) : "");
-  const options = [...new Set([...RECENT_MS, lastMs, FIXED])].map(
-    (ms) => [ms, ms === FIXED ? "Fixed" : rangeText({ lastMs: ms }, clock)] as const,
+  const options = [...rangeChoices(old).filter((range) => !("fromMs" in range)), undefined].map(
+    (range) => [range, range === undefined ? "Fixed" : rangeText(range, clock)] as const,
   );
   const msOf = (label: string, text: string): number => {
     const time = parseTime(text.trim(), clock);
@@ -42,7 +42,7 @@ export function SettingsDialog({ title, initial, save, onClose }: SettingsProps)
     });
   };
   const submit = async (): Promise<void> => {
-    const range: DashboardRange = lastMs === FIXED ? { fromMs: msOf("From", from), toMs: msOf("To", to) } : { lastMs };
+    const range: DashboardRange = moving ?? { fromMs: msOf("From", from), toMs: msOf("To", to) };
     const dashboard = { ...initial, name: name.trim(), range };
     if (save !== undefined) return save(dashboard);
     await saveDashboard(id, 0, dashboard);
@@ -51,8 +51,8 @@ export function SettingsDialog({ title, initial, save, onClose }: SettingsProps)
   return (
     <Dialog title={title} action={save ? "Save" : "Create"} onSubmit={submit} onClose={onClose}>
       <TextField label="Name" value={name} set={setName} />
-      <Select label="Time range" options={options} value={lastMs} set={setLastMs} />
-      {lastMs === FIXED && (
+      <Select label="Time range" options={options} value={moving} set={setMoving} />
+      {moving === undefined && (
         <div class="board-fields">
           <TextField label="From" value={from} set={setFrom} />
           <TextField label="To" value={to} set={setTo} />

@@ -3,11 +3,13 @@
 import type { Panel, PanelResult } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { isNumeric } from "../plot/curve.ts";
+import { IN_PROGRESS } from "../plot/windows.ts";
 import { useConsole } from "../ui/context.ts";
 import { ageText, counted, countText } from "../ui/format.ts";
 import { Badge } from "../ui/parts.tsx";
 import { useSizeInEm } from "./grid.ts";
-import { isNumeric, limitText, type Reading, readingsOf, shortNames, staleText, valueText } from "./readings.ts";
+import { limitText, partialRowsOf, type Reading, readingsOf, shortNames, staleText, valueText } from "./readings.ts";
 
 export interface ContentProps {
   readonly panel: Panel;
@@ -32,6 +34,15 @@ function mostUrgent(readings: readonly Reading[], count: number, panel: Panel): 
   return readings.filter((reading) => kept.has(reading));
 }
 
+function PartialMark({ reason }: { readonly reason: string | undefined }): JSX.Element | null {
+  if (reason === undefined) return null;
+  return (
+    <span class="badge neutral" title={`Partial window: ${reason}`}>
+      {reason === IN_PROGRESS ? "In progress" : "Partial"}
+    </span>
+  );
+}
+
 export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
   const clock = useConsole();
   const box = useRef<HTMLDivElement>(null);
@@ -53,7 +64,7 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
     <div class="panel-content" ref={box}>
       <ul class="readings" style={{ "--columns": Math.ceil(shown.length / rows) }}>
         {shown.map((reading, at) => {
-          const { name, cell, type, ageMs } = reading;
+          const { name, cell, type, ageMs, partial } = reading;
           const limit = limitText(cell, type, panel);
           const stale = staleText(ageMs, panel);
           const digits = isNumeric(type) ? numberWidth : Math.max(MIN_DIGITS, 1.15 * (widths[at] ?? 0));
@@ -64,7 +75,8 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
                 {texts[at]} {units[at] && <small>{units[at]}</small>}
               </p>
               <p class="reading-state">
-                {stale && <Badge tone="warning">{stale}</Badge>} {limit && <strong>{limit}</strong>}
+                {stale && <Badge tone="warning">{stale}</Badge>} {limit && <strong>{limit}</strong>}{" "}
+                <PartialMark reason={partial} />
                 {!stale && !limit && ageMs !== undefined && <span class="reading-age">{ageText(ageMs)} ago</span>}
               </p>
             </li>
@@ -80,7 +92,13 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
   );
 }
 
-function ValueCell({ panel, cell, type, unit }: Omit<Reading, "name"> & { readonly panel: Panel }): JSX.Element {
+function ValueCell({
+  panel,
+  cell,
+  type,
+  unit,
+  partial,
+}: Omit<Reading, "name"> & { readonly panel: Panel }): JSX.Element {
   const limit = limitText(cell, type, panel);
   const text = valueText(cell, type, panel, useConsole());
   return (
@@ -93,6 +111,12 @@ function ValueCell({ panel, cell, type, unit }: Omit<Reading, "name"> & { readon
         text
       )}
       {isNumeric(type) && cell !== null && <span class="muted"> {panel.unit ?? unit}</span>}
+      {partial && (
+        <>
+          {" "}
+          <PartialMark reason={partial} />
+        </>
+      )}
     </td>
   );
 }
@@ -133,7 +157,9 @@ function LastRows({ panel, result, count }: RowsProps): JSX.Element {
   );
 }
 
-function Rows({ panel, result: { columns, rows, units }, count }: RowsProps): JSX.Element {
+function Rows({ panel, result, count }: RowsProps): JSX.Element {
+  const { columns, rows, units } = result;
+  const partialOf = partialRowsOf(result, useConsole());
   const names = columns.map(({ name }) => name);
   const titles = names[0] === "Time" ? ["Time", ...shortNames(names.slice(1))] : shortNames(names);
   return (
@@ -151,7 +177,14 @@ function Rows({ panel, result: { columns, rows, units }, count }: RowsProps): JS
         {rows.slice(0, count).map((row, index) => (
           <tr key={index}>
             {columns.map(({ type }, at) => (
-              <ValueCell key={at} panel={panel} cell={row[at] ?? null} type={type} unit={units[at]} />
+              <ValueCell
+                key={at}
+                panel={panel}
+                cell={row[at] ?? null}
+                type={type}
+                unit={units[at]}
+                partial={at === 0 ? partialOf(row) : undefined}
+              />
             ))}
           </tr>
         ))}

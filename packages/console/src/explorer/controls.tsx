@@ -1,21 +1,27 @@
-/* The choice of the time range. */
+/* The choice of the time range and of the aggregate. */
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { parseTime, type Range, ticksOf, timeText } from "../plot/time.ts";
+import { CALENDAR_RANGES, CALENDAR_TITLES } from "../plot/calendar.ts";
+import { parseTime, type Range, ticksOf, timeText, validRange } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { Icon, type IconName } from "../ui/icon.tsx";
-import { Choice } from "../ui/parts.tsx";
-import { type Period, RECENT, type View, validRange } from "./view.ts";
+import { Choice, Select } from "../ui/parts.tsx";
+import { AGGREGATES, INTERVALS } from "./aggregates.ts";
+import { type Period, RECENT, type View } from "./view.ts";
 
 interface ControlsProps {
+  readonly view: View;
+  /** The one that is drawn, if the view leaves the choice to the series. */
   readonly period: Period;
   readonly range: Range;
-  readonly isLive: boolean;
   readonly onChange: (change: Partial<View>) => void;
 }
 
 const PERIODS = [...RECENT.map(({ name, title }) => [name, title] as const), ["all", "All"] as const];
+const CALENDAR_PERIODS = CALENDAR_RANGES.map((name) => [name, CALENDAR_TITLES[name]] as const);
+const AGGREGATE_OPTIONS = [[undefined, "None"], ...Object.entries(AGGREGATES)] as [View["aggregate"], string][];
+const INTERVAL_OPTIONS = [[undefined, "automatic"] as const, ...INTERVALS.map((each) => [each, each.title] as const)];
 
 export function fixedView(range: Range): Partial<View> {
   return { period: validRange(range), isLive: false };
@@ -60,7 +66,27 @@ function RangeFields({ range, onChange }: Pick<ControlsProps, "range" | "onChang
   );
 }
 
-export function Controls({ period, range, isLive, onChange }: ControlsProps): JSX.Element {
+function AggregateFields({
+  view: { aggregate, interval },
+  onChange,
+}: Pick<ControlsProps, "view" | "onChange">): JSX.Element {
+  return (
+    <div class="row aggregate-fields">
+      <Select
+        label="Aggregate"
+        options={AGGREGATE_OPTIONS}
+        value={aggregate}
+        set={(name) => onChange({ aggregate: name })}
+      />
+      {aggregate && (
+        <Select label="per" options={INTERVAL_OPTIONS} value={interval} set={(each) => onChange({ interval: each })} />
+      )}
+    </div>
+  );
+}
+
+export function Controls({ view, period, range, onChange }: ControlsProps): JSX.Element {
+  const { isLive } = view;
   const clock = useConsole();
   // Repeated clicks must build on each other, even before the drawing arrives.
   const { from, to } = typeof period === "object" ? period : range;
@@ -72,14 +98,21 @@ export function Controls({ period, range, isLive, onChange }: ControlsProps): JS
     ["Zoom out", "zoomOut", { from: from - half, to: to + half }],
   ];
   const recent = RECENT.find(({ ms }) => ticksOf(ms, clock) >= to - from)?.name ?? "all";
+  const named = typeof period === "string" ? period : undefined;
   const toggleLive = (): void => onChange({ isLive: !isLive, period: typeof period === "object" ? recent : period });
   return (
     <div class="row controls">
+      <Choice label="Time range" options={PERIODS} value={named} onChange={(name) => onChange({ period: name })} />
       <Choice
-        label="Time range"
-        options={PERIODS}
-        value={typeof period === "string" ? period : undefined}
+        label="Calendar range"
+        options={CALENDAR_PERIODS}
+        value={named}
         onChange={(name) => onChange({ period: name })}
+      />
+      <RangeFields
+        key={typeof period === "string" ? period : `${from} ${to}`}
+        range={{ from, to }}
+        onChange={onChange}
       />
       <div class="row moves">
         {moves.map(([label, icon, target]) => (
@@ -98,11 +131,7 @@ export function Controls({ period, range, isLive, onChange }: ControlsProps): JS
           <Icon name={isLive ? "stop" : "play"} /> Live
         </button>
       </div>
-      <RangeFields
-        key={typeof period === "string" ? period : `${from} ${to}`}
-        range={{ from, to }}
-        onChange={onChange}
-      />
+      <AggregateFields view={view} onChange={onChange} />
     </div>
   );
 }

@@ -4,13 +4,16 @@ import { useEffect, useRef } from "preact/hooks";
 import { asCallError, type CallError, UNREACHABLE } from "../api/calls.ts";
 import { type Polled, usePoll } from "../api/poll.ts";
 import { type Cell, querySql, type SqlResult } from "../api/sql.ts";
-import { type Curve, kindOf } from "../plot/curve.ts";
-import { type Clock, type Range, roundSteps, ticksOf } from "../plot/time.ts";
+import { calendarRange, isCalendarRange } from "../plot/calendar.ts";
+import { type Curve, isNumeric, kindOf, type Style } from "../plot/curve.ts";
+import { type Clock, type Range, roundSteps, ticksOf, validRange } from "../plot/time.ts";
 import { readUnits } from "../plot/units.ts";
 import { useConsole } from "../ui/context.ts";
+import { type Aggregation, aggregateCurves, describeWindows, planAggregation, readAggregate } from "./aggregates.ts";
 import { curveOf, readSamples, type Samples, sqlOf } from "./samples.ts";
-import { extentSql, panelSql } from "./statements.ts";
-import { type Period, queryOf, RECENT, type View, validRange } from "./view.ts";
+import { extentSql, selectionSql } from "./statements.ts";
+import { type Period, queryOf, RECENT, type View } from "./view.ts";
+import { readXy, type XyDrawing } from "./xy.ts";
 
 /** What is known about one chosen series. */
 export interface Trace {
@@ -21,14 +24,30 @@ export interface Trace {
   /** Absent if the series has no points. */
   extent?: { readonly first: bigint; readonly last: bigint; readonly lastValue: Cell };
   drawn?: { readonly samples: Samples; readonly curve: Curve; readonly sql: string };
+  /** Replaces `drawn` for numbers if the user has chosen an aggregate. There is no curve if no window has a value. */
+  aggregated?: {
+    readonly result: SqlResult;
+    readonly curve: Curve | undefined;
+    /** The number of NaN and infinite results. */
+    readonly skipped: number;
+    readonly sql: string;
+  };
   readonly notes: Set<string>;
 }
 
 export interface Drawing {
   readonly period: Period;
+  /** The times of the period. */
+  readonly asked: Range;
+  /** What is drawn. An aggregate extends `asked` to whole windows. */
   readonly range: Range;
   readonly step: bigint;
+  readonly style: Style;
+  readonly aggregation: Aggregation | undefined;
+  /** True if the user has chosen an aggregate, but the range has no dates. */
+  readonly isBeyondCalendar: boolean;
   readonly traces: readonly Trace[];
+  readonly xy?: XyDrawing;
   /** When the whole range was last read. */
   readonly completeMs: number;
 }
@@ -81,6 +100,7 @@ function firstPeriod(traces: readonly Trace[], now: bigint, clock: Clock): Perio
 
 function rangeOf(period: Period, traces: readonly Trace[], now: bigint, clock: Clock): Range {
   if (typeof period === "object") return period;
+  if (isCalendarRange(period)) return calendarRange(period, now, clock);
   const { ms } = RECENT.find(({ name }) => name === period) ?? RECENT[2];
   return (period === "all" ? extentOf(traces, clock) : undefined) ?? { from: now - ticksOf(ms, clock), to: now };
 }
@@ -94,57 +114,98 @@ interface Request {
   readonly known: Drawing | undefined;
 }
 
-async function load({ view, clock, pixels, signal, known }: Request): Promise<Drawing> {
-  const knownOf = ({ path }: Trace): Trace | undefined => known?.traces.find((old) => old.path === path && !old.error);
+function knownTrace({ path }: Trace, { known }: Request): Trace | undefined {
+  return known?.traces.find((old) => old.path === path && !old.error);
+}
+
+async function ask(trace: Trace, sql: string, { signal }: Request, zone = "UTC"): Promise<SqlResult> {
+  const result = await querySql(sql, { signal, parameters: { zone } });
+  for (const note of result.notes) trace.notes.add(note);
+  return result;
+}
+
+/** Reads the type, the unit and the extent of a series, unless they are known. */
+async function describe(trace: Trace, request: Request): Promise<void> {
+  const { view, known, signal } = request;
+  const old = knownTrace(trace, request);
+  const hasPoints = Boolean(old?.drawn?.samples.list.length || old?.aggregated?.curve);
+  if (old !== undefined && (!view.isLive || (known?.period !== "all" && hasPoints)))
+    return void Object.assign(trace, old, { notes: new Set(view.isLive ? [] : old.notes) });
+  const { columns, rows } = await ask(trace, extentSql(trace.path), request);
+  const [first = null, last = null, lastValue = null] = rows[0] ?? [];
+  trace.type = columns[2]?.type ?? "";
+  const [unit] = old === undefined ? await readUnits(selectionSql([trace.path]), [trace.path], signal) : [old.unit];
+  trace.unit = unit ?? undefined;
+  if (first !== null && last !== null) trace.extent = { first: BigInt(first), last: BigInt(last), lastValue };
+}
+
+async function draw(
+  trace: Trace,
+  { period, range, step, style, aggregation }: Drawing,
+  now: bigint,
+  request: Request,
+): Promise<void> {
+  const { view, known, clock } = request;
+  const { path, type = "" } = trace;
+  const kind = kindOf(type);
+  const isSameStep = known?.step === step && known.aggregation?.interval === aggregation?.interval;
+  const isSame = isSameStep && known.range.from === range.from && known.range.to === range.to;
+  if (kind === undefined || ((trace.drawn ?? trace.aggregated) !== undefined && isSame && !view.isLive)) return;
+  const old = isSame || (isSameStep && known.period === period) ? knownTrace(trace, request) : undefined;
+  if (aggregation !== undefined && isNumeric(type)) {
+    const source = {
+      path,
+      aggregation,
+      style,
+      now,
+      clock,
+      query: (sql: string) => ask(trace, sql, request, clock.zone),
+    };
+    const result = await readAggregate(source, old?.aggregated?.result);
+    const { curves, skipped } = aggregateCurves(source, result, await describeWindows(source, trace.extent?.first));
+    const curve = curves[0] && { ...curves[0], unit: aggregation.name === "count" ? undefined : trace.unit };
+    trace.aggregated = { result, curve, skipped, sql: selectionSql([path], aggregation, { range, clock }) };
+    return;
+  }
+  const hasEarlierPoints = trace.extent !== undefined && trace.extent.first < range.from;
+  const query = async (sql: string): Promise<SqlResult["rows"]> => (await ask(trace, sql, request)).rows;
+  const source = { path, kind, range, step, clock, now, style, hasEarlierPoints, query };
+  const samples = await readSamples(source, old?.drawn?.samples);
+  trace.drawn = { samples, curve: { ...curveOf(source, samples), unit: trace.unit }, sql: sqlOf(source, samples) };
+}
+
+async function load(request: Request): Promise<Drawing> {
+  const { view, clock, pixels, signal, known } = request;
   const traces = view.paths.map((path): Trace => ({ path, notes: new Set() }));
-  const ask = async (trace: Trace, sql: string): Promise<SqlResult> => {
-    const result = await querySql(sql, { signal, parameters: { zone: "UTC" } });
-    for (const note of result.notes) trace.notes.add(note);
-    return result;
-  };
-  await forEachTrace(traces, signal, async (trace) => {
-    const old = knownOf(trace);
-    const isCurrent = !view.isLive || (known?.period !== "all" && Boolean(old?.drawn?.samples.list.length));
-    if (old !== undefined && isCurrent)
-      return void Object.assign(trace, old, { notes: new Set(view.isLive ? [] : old.notes) });
-    const { columns, rows } = await ask(trace, extentSql(trace.path));
-    const [first = null, last = null, lastValue = null] = rows[0] ?? [];
-    trace.type = columns[2]?.type ?? "";
-    const [unit] = old === undefined ? await readUnits(panelSql([trace.path]), [trace.path], signal) : [old.unit];
-    trace.unit = unit ?? undefined;
-    if (first !== null && last !== null) trace.extent = { first: BigInt(first), last: BigInt(last), lastValue };
-  });
+  await forEachTrace(traces, signal, (trace) => describe(trace, request));
   const now = ticksOf(Math.floor(Date.now() / 1000 + 1) * 1000, clock);
   const period = view.period ?? firstPeriod(traces, now, clock);
-  const range = rangeOf(period, traces, now, clock);
-  const step = roundSteps(clock).findLast((each) => each * BigInt(pixels) <= range.to - range.from) ?? 1n;
-  await forEachTrace(traces, signal, async (trace) => {
-    const kind = kindOf(trace.type ?? "");
-    const isSame = known?.range.from === range.from && known.range.to === range.to && known.step === step;
-    if (kind === undefined || (trace.drawn !== undefined && isSame && !view.isLive)) return;
-    const source = {
-      path: trace.path,
-      kind,
-      range,
-      step,
-      clock,
-      now,
-      lines: view.lines,
-      hasEarlierPoints: trace.extent !== undefined && trace.extent.first < range.from,
-      query: async (sql: string) => (await ask(trace, sql)).rows,
-    };
-    const isContinued = isSame || (known?.step === step && known.period === period);
-    const samples = await readSamples(source, isContinued ? knownOf(trace)?.drawn?.samples : undefined);
-    trace.drawn = { samples, curve: { ...curveOf(source, samples), unit: trace.unit }, sql: sqlOf(source, samples) };
-  });
-  return { period, range, step, traces, completeMs: known?.completeMs ?? Date.now() };
+  const asked = rangeOf(period, traces, now, clock);
+  const aggregation = view.aggregate && planAggregation(view.aggregate, view.interval, asked, clock);
+  const range = aggregation?.range ?? asked;
+  const drawing: Drawing = {
+    period,
+    asked,
+    range,
+    step: roundSteps(clock).findLast((each) => each * BigInt(pixels) <= range.to - range.from) ?? 1n,
+    style: view.style,
+    aggregation,
+    isBeyondCalendar: view.aggregate !== undefined && aggregation === undefined,
+    traces,
+    completeMs: known?.completeMs ?? Date.now(),
+  };
+  await forEachTrace(traces, signal, (trace) => draw(trace, drawing, now, request));
+  if (view.style !== "xy") return drawing;
+  const paths = traces.filter(({ type = "", error }) => isNumeric(type) && !error).map(({ path }) => path);
+  return { ...drawing, xy: await readXy(paths, selectionSql(paths, aggregation, { range, clock }), clock, signal) };
 }
 
 /** A change of the view cancels the running queries. The last drawing stays until the next one is complete. */
 export function useDrawing(view: View, pixels: () => number): Polled<Drawing> & { readonly isLoading: boolean } {
   const clock = useConsole();
   const last = useRef<{ drawing?: Drawing; atMs?: number; reusableFor?: string | undefined }>({});
-  const periodKey = queryOf({ ...view, paths: [], isLive: false });
+  // Days and months depend on the time zone.
+  const periodKey = `${clock.zone} ${queryOf({ ...view, paths: [], isLive: false })}`;
   const { data, error, refresh } = usePoll(
     async (signal) => {
       const { drawing, reusableFor } = last.current;
@@ -155,7 +216,7 @@ export function useDrawing(view: View, pixels: () => number): Polled<Drawing> & 
       return next;
     },
     view.isLive ? Math.max(LIVE_MS, LIVE_MS_PER_SERIES * view.paths.length) : NEVER_MS,
-    queryOf(view),
+    `${clock.zone} ${queryOf(view)}`,
   );
   useEffect(() => {
     const timer = error === undefined || view.isLive ? undefined : setTimeout(refresh, LIVE_MS);

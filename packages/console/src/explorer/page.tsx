@@ -1,25 +1,17 @@
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { AddToDashboard } from "../dashboards/add-button.tsx";
-import { type Lines, MAX_CURVES, seriesColor } from "../plot/curve.ts";
-import { PlotOptions } from "../plot/legend.tsx";
-import { shortLabels } from "../plot/names.ts";
-import { Plot } from "../plot/plot.tsx";
-import { useConsole } from "../ui/context.ts";
+import { MAX_CURVES, seriesColor } from "../plot/curve.ts";
 import { countText } from "../ui/format.ts";
-import { Icon } from "../ui/icon.tsx";
-import { Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
-import { href } from "../ui/route.ts";
-import { Controls, fixedView } from "./controls.tsx";
-import { extentText, resolutionText, SeriesList, SqlDetails } from "./details.tsx";
-import { type Drawing, useDrawing } from "./drawing.ts";
-import { panelSql } from "./statements.ts";
+import { Empty, Loaded, Notice } from "../ui/parts.tsx";
+import { Controls } from "./controls.tsx";
+import { SeriesList, SqlDetails } from "./details.tsx";
+import { useDrawing } from "./drawing.ts";
+import { Picture } from "./picture.tsx";
 import { SeriesTree } from "./tree/tree.tsx";
 import { queryOf, useView, type View } from "./view.ts";
 
 /** Matches the style sheet, which then puts the plot below the tree. */
 const NARROW = "(width < 1000px)";
-const MAX_NOTES = 3;
 
 /** A series keeps its color while others come and go. */
 function useColors(paths: readonly string[]): ReadonlyMap<string, string> {
@@ -32,107 +24,10 @@ function useColors(paths: readonly string[]): ReadonlyMap<string, string> {
   }, [JSON.stringify(paths)]);
 }
 
-interface PictureProps {
-  readonly drawing: Drawing;
-  readonly colors: ReadonlyMap<string, string>;
-  readonly lines: Lines;
-  readonly isLoading: boolean;
-  readonly onChange: (change: Partial<View>) => void;
-}
-
-function NothingDrawn({ drawing: { traces }, onChange }: Pick<PictureProps, "drawing" | "onChange">): JSX.Element {
-  const clock = useConsole();
-  const trace = traces.find(({ drawn, extent, error }) => drawn && extent && !error);
-  if (trace === undefined)
-    return (
-      <Empty icon="explorer" title="Nothing to draw">
-        <p>The list below has the reason. Choose a series that has numbers, booleans or texts.</p>
-      </Empty>
-    );
-  return (
-    <Empty icon="explorer" title="No points in this range">
-      <p>
-        {trace.path} {extentText(trace, clock)}.
-      </p>
-      <button type="button" class="button primary" onClick={() => onChange({ period: "all" })}>
-        Show all points
-      </button>
-    </Empty>
-  );
-}
-
-function CreateAlertLink({ paths }: { readonly paths: readonly string[] }): JSX.Element | null {
-  if (!useConsole().alerts.mayCreate) return null;
-  const parameters = paths.map((path) => ["series", path]);
-  return (
-    <a class="button" href={href("alerts", parameters)}>
-      <Icon name="alerts" /> Create alert
-    </a>
-  );
-}
-
-function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps): JSX.Element {
-  const clock = useConsole();
-  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
-  const { traces, range } = drawing;
-  const curves = useMemo(
-    () =>
-      traces.flatMap(({ path, drawn, error }) => {
-        const color = colors.get(path);
-        return color && drawn?.curve.xs.length && !error ? { ...drawn.curve, color } : [];
-      }),
-    [traces, colors],
-  );
-  const paths = traces.filter(({ drawn, error }) => drawn && !error).map(({ path }) => path);
-  const resolution = useMemo(() => resolutionText(drawing, clock), [drawing]);
-  const notes = [...new Set(traces.flatMap((trace) => [...trace.notes]))];
-  const more = notes.length > MAX_NOTES ? [`${notes.length - MAX_NOTES} more notes are not shown`] : [];
-  return (
-    <>
-      <div class="picture" aria-busy={isLoading}>
-        {curves.length === 0 ? (
-          <NothingDrawn drawing={drawing} onChange={onChange} />
-        ) : (
-          <Plot
-            label="Plot of the chosen series"
-            curves={curves}
-            range={range}
-            isSeparate={isSeparate}
-            onZoom={(to) => onChange(fixedView(to))}
-          />
-        )}
-      </div>
-      <div class="row caption">
-        <p class="muted">
-          {isLoading ? "Loading…" : resolution} {curves.length > 0 && <span class="for-mouse">Drag to zoom.</span>}
-        </p>
-        <PlotOptions
-          curves={curves}
-          lines={lines}
-          onLines={(chosen) => onChange({ lines: chosen })}
-          isSeparate={isSeparate}
-          onSeparate={onSeparate}
-        />
-        {paths.length > 0 && (
-          <AddToDashboard
-            panel={{ title: shortLabels(paths).join(", "), kind: "plot", sql: panelSql(paths), lines }}
-            range={range}
-          />
-        )}
-        <CreateAlertLink paths={[...colors.keys()]} />
-        <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
-          Remove all
-        </button>
-      </div>
-      <Notes notes={[...notes.slice(0, MAX_NOTES), ...more]} />
-    </>
-  );
-}
-
 export function ExplorerPage(): JSX.Element {
   const [linked, update] = useView();
   const view = { ...linked, paths: linked.paths.slice(0, MAX_CURVES) };
-  const { paths, period, isLive } = view;
+  const { paths, period } = view;
   const [refused, setRefused] = useState(0);
   const root = useRef<HTMLDivElement>(null);
   const pane = useRef<HTMLElement>(null);
@@ -164,7 +59,7 @@ export function ExplorerPage(): JSX.Element {
           </Empty>
         ) : (
           <>
-            {data && <Controls period={period ?? data.period} range={data.range} isLive={isLive} onChange={onChange} />}
+            {data && <Controls view={view} period={period ?? data.period} range={data.asked} onChange={onChange} />}
             {others > 0 && (
               <Notice tone="info">
                 A plot has at most {MAX_CURVES} series. The first {paths.length} are drawn, and {countText(others)} more{" "}
@@ -177,14 +72,14 @@ export function ExplorerPage(): JSX.Element {
                   key="picture"
                   drawing={drawing}
                   colors={colors}
-                  lines={view.lines}
+                  view={view}
                   isLoading={loaded.isLoading}
                   onChange={onChange}
                 />
               )}
             </Loaded>
             <SeriesList colors={colors} drawing={data} onRemove={(path) => onToggle([path], false)} />
-            <SqlDetails traces={data?.traces ?? []} />
+            {data && <SqlDetails drawing={data} />}
           </>
         )}
       </section>

@@ -6,15 +6,16 @@ import {
   firstDrawn,
   holds,
   isBand,
-  type Lines,
   lastValueEnd,
   OUTAGE_FACTOR,
   outagesOf,
   pointCurve,
   type Reading,
+  type Style,
   valuesOf,
 } from "../plot/curve.ts";
 import { floorTo, parseTime, ticksOf } from "../plot/time.ts";
+import { barCurve } from "../plot/time-bars.ts";
 import { counted, countText } from "../ui/format.ts";
 import {
   DETECTION_POINTS,
@@ -50,7 +51,7 @@ export interface Samples {
 export interface Source extends Windows {
   readonly path: string;
   readonly kind: Curve["kind"];
-  readonly lines: Lines;
+  readonly style: Style;
   /** No value holds beyond this time. */
   readonly now: bigint;
   readonly hasEarlierPoints: boolean;
@@ -118,7 +119,7 @@ function offsetsOf(samples: readonly Sample[], { range }: Source): number[] {
 
 function pointsHold(points: readonly Sample[], source: Source): boolean {
   const cells = points.map(({ last }) => last);
-  return holds(source.kind, offsetsOf(points, source), cells, source.lines);
+  return holds(source.kind, offsetsOf(points, source), cells, source.style);
 }
 
 async function readEarlier(source: Source, known: Samples | undefined): Promise<readonly Sample[]> {
@@ -189,10 +190,14 @@ function windowOutages(list: readonly Sample[], xs: readonly number[], step: big
 /** A window becomes several points with the same time: its extremes, then the value that holds. The page sets the color. */
 export function curveOf(source: Source, { isRaw, isHeld, list, earlier = [] }: Samples): Curve {
   const { path, kind, range, step, now } = source;
-  // The first window may begin before the range, and then already has the last of the earlier points.
+  // The first window may begin before the range, and the times must ascend.
   const all = [...earlier.filter(({ time }) => time < (list[0]?.time ?? range.to)), ...list];
   const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const head = { label: path, color: "", kind, isHeld, xs: offsetsOf(all, source), end };
+  if (isRaw && source.style === "bars" && !isBand(kind)) {
+    const values = list.map(({ last }) => last);
+    return barCurve({ ...head, xs: offsetsOf(list, source) }, values, (at) => list[at]?.time ?? 0n, undefined);
+  }
   if (isRaw) {
     const values = all.map(({ last }) => last);
     return pointCurve(head, values, (at) => all[at]?.time ?? 0n);

@@ -1,9 +1,8 @@
 /* The queries of the explorer. Each reads one series, so that a missing or forbidden series does not fail the others. */
 
 import { CallError } from "../api/calls.ts";
-import { type Clock, floorTo, type Range, ticksOf, timeText } from "../plot/time.ts";
+import { type Clock, floorTo, LAST_TIME, type Range, ticksOf, timeText, validRange } from "../plot/time.ts";
 import { nodesOf, sqlPath } from "./tree/listings.ts";
-import { LAST_TIME, validRange } from "./view.ts";
 
 /** A series with more points in the range is read in windows. */
 export const MAX_RAW_POINTS = 1000;
@@ -52,19 +51,26 @@ export function extentSql(path: string): string {
   return `SELECT min_time(${name}), max_time(${name}), last_value(${name}) FROM ${device}`;
 }
 
-export function pointsSql(path: string, { from, to }: Range, clock: Clock): string {
-  const { device, name } = partsOf(path);
-  const during = `time >= ${timeLiteral(from, clock)} AND time < ${timeLiteral(to, clock)}`;
-  return `SELECT ${name} FROM ${device}\nWHERE ${during}\nLIMIT ${MAX_RAW_POINTS + 1}`;
+function during({ from, to }: Range, clock: Clock): string {
+  return `time >= ${timeLiteral(from, clock)} AND time < ${timeLiteral(to, clock)}`;
 }
 
-export function earlierSql(path: string, { from }: Range, clock: Clock, limit: number): string {
+export function pointsSql(path: string, range: Range, clock: Clock): string {
+  const { device, name } = partsOf(path);
+  return `SELECT ${name} FROM ${device}\nWHERE ${during(range, clock)}\nLIMIT ${MAX_RAW_POINTS + 1}`;
+}
+
+export function earlierSql(path: string, { from }: Pick<Range, "from">, clock: Clock, limit: number): string {
   const { device, name } = partsOf(path);
   return `SELECT ${name} FROM ${device}\nWHERE time < ${timeLiteral(from, clock)}\nORDER BY time DESC LIMIT ${limit}`;
 }
 
-/** Selects exactly these series, for a dashboard's panel. The dashboard adds its time range. */
-export function panelSql(paths: readonly string[]): string {
+/** Selects the points or an aggregate of exactly these series. A dashboard's panel has no bounds of its own. */
+export function selectionSql(
+  paths: readonly string[],
+  aggregate?: { readonly name: string; readonly interval: { readonly name: string } },
+  bounds?: { readonly range: Range; readonly clock: Clock },
+): string {
   const devices = paths.map((path) => nodesOf(path).slice(0, -1));
   const [first = []] = devices;
   const differing = first.findIndex((node, at) => devices.some((nodes) => nodes[at] !== node));
@@ -72,7 +78,13 @@ export function panelSql(paths: readonly string[]): string {
   // An item that begins with `root` would be a full path.
   while (shared > 1 && paths.some((path) => nodesOf(path)[shared]?.toLowerCase() === "root")) shared--;
   const items = paths.map((path) => nodesOf(path).slice(shared).map(spelled).join("."));
-  return `SELECT ${items.join(", ")}\nFROM ${sqlPath(first.slice(0, shared).join("."))}`;
+  const lines = [
+    `SELECT ${items.map((item) => (aggregate ? `${aggregate.name}(${item})` : item)).join(", ")}`,
+    `FROM ${sqlPath(first.slice(0, shared).join("."))}`,
+  ];
+  if (bounds) lines.push(`WHERE ${during(bounds.range, bounds.clock)}`);
+  if (aggregate) lines.push(`GROUP BY time(${aggregate.interval.name})`);
+  return lines.join("\n");
 }
 
 export interface Windows {
@@ -103,9 +115,12 @@ export function windowsSql(path: string, { range, step, clock }: Windows, of: Su
   const { from } = validRange({ from: floorTo(range.from, step), to: range.to });
   // The node refuses a window that ends after the last 64-bit time.
   const to = range.to + step > LAST_TIME ? from + floorTo(range.to - from, step) : range.to;
+  const conditions = condition === "" ? [] : [`${sqlPath(path)} ${condition}`];
+  // A peak of last December must not appear in "This year".
+  if (from < range.from) conditions.push(`time >= ${timeLiteral(range.from, clock)}`);
   return [
     `SELECT ${aggregates.map((each) => `${each}(${name})`).join(", ")}`,
-    `FROM ${device}${condition === "" ? "" : ` WHERE ${sqlPath(path)} ${condition}`}`,
+    `FROM ${device}${conditions.length === 0 ? "" : ` WHERE ${conditions.join(" AND ")}`}`,
     `GROUP BY ([${timeLiteral(from, clock)}, ${timeLiteral(to, clock)}), ${stepParts(step, clock).join("")})`,
     `HAVING count(${name}) > 0`,
   ].join("\n");

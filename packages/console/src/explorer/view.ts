@@ -1,11 +1,14 @@
 /* What the explorer shows. It lives in the URL, so that a link or a reload restores it. */
 
+import type { CalendarRange } from "@ringtide/proto";
 import { useEffect } from "preact/hooks";
-import type { Lines } from "../plot/curve.ts";
-import type { Range } from "../plot/time.ts";
+import { isCalendarRange } from "../plot/calendar.ts";
+import type { Style } from "../plot/curve.ts";
+import { type Range, validRange } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { href, replaceRoute, useRoute } from "../ui/route.ts";
 import { readStored, writeStored } from "../ui/storage.ts";
+import { AGGREGATES, type AggregateName, INTERVALS, type Interval } from "./aggregates.ts";
 
 /** The ranges that end now. */
 export const RECENT = [
@@ -16,7 +19,7 @@ export const RECENT = [
   { name: "30d", title: "30 days", ms: 30 * 86_400_000 },
 ] as const;
 
-export type Period = (typeof RECENT)[number]["name"] | "all" | Range;
+export type Period = (typeof RECENT)[number]["name"] | CalendarRange | "all" | Range;
 
 export interface View {
   /** From a link, so not validated. */
@@ -24,35 +27,40 @@ export interface View {
   /** Undefined lets the first series choose. */
   readonly period: Period | undefined;
   readonly isLive: boolean;
-  readonly lines: Lines;
-}
-
-export const LAST_TIME = 2n ** 63n - 1n;
-
-/** Limits a range to the times that SQL accepts. */
-export function validRange({ from, to }: Range): Range {
-  const clamp = (time: bigint, least: bigint, most: bigint): bigint => {
-    if (time < least) return least;
-    return time < most + 1n ? time : most;
-  };
-  const start = clamp(from, -LAST_TIME, LAST_TIME - 1n);
-  return { from: start, to: clamp(to, start + 1n, LAST_TIME) };
+  readonly style: Style;
+  /** Undefined draws the points. */
+  readonly aggregate: AggregateName | undefined;
+  /** Undefined lets the length of the range choose. */
+  readonly interval: Interval | undefined;
 }
 
 function periodOf(parameters: URLSearchParams): Period | undefined {
   const [from, to] = ["from", "to"].map((key) => /^-?\d{1,19}$/.exec(parameters.get(key) ?? "")?.[0]);
   if (from !== undefined && to !== undefined) return validRange({ from: BigInt(from), to: BigInt(to) });
   const range = parameters.get("range");
-  return range === "all" ? range : RECENT.find(({ name }) => name === range)?.name;
+  return range === "all" || isCalendarRange(range) ? range : RECENT.find(({ name }) => name === range)?.name;
 }
 
-export function queryOf({ paths, period, isLive, lines }: View): string {
+export function queryOf({ paths, period, isLive, style, aggregate, interval }: View): string {
   const parameters = new URLSearchParams(paths.map((path) => ["series", path]));
   if (typeof period === "string") parameters.set("range", period);
   if (typeof period === "object") for (const key of ["from", "to"] as const) parameters.set(key, String(period[key]));
   if (isLive) parameters.set("live", "1");
-  if (lines !== "auto") parameters.set("lines", lines);
+  if (style !== "auto") parameters.set("lines", style);
+  if (aggregate !== undefined) parameters.set("aggregate", aggregate);
+  if (interval !== undefined) parameters.set("per", interval.name);
   return parameters.toString();
+}
+
+function viewOf(parameters: URLSearchParams): View {
+  return {
+    paths: [...new Set(parameters.getAll("series"))],
+    period: periodOf(parameters),
+    isLive: parameters.get("live") === "1",
+    style: (["lines", "steps", "bars", "xy"] as const).find((each) => each === parameters.get("lines")) ?? "auto",
+    aggregate: (Object.keys(AGGREGATES) as AggregateName[]).find((each) => each === parameters.get("aggregate")),
+    interval: INTERVALS.find(({ name }) => name === parameters.get("per")),
+  };
 }
 
 /** A URL without parameters, such as that of the navigation, returns to the user's last view. */
@@ -66,9 +74,7 @@ export function useView(): readonly [View, (change: Partial<View>) => void] {
     if (query !== "") writeStored(key, query);
     else if (stored) replaceRoute("explorer", stored);
   }, [query]);
-  const paths = [...new Set(parameters.getAll("series"))];
-  const lines = (["lines", "steps"] as const).find((each) => each === parameters.get("lines")) ?? "auto";
-  const view: View = { paths, period: periodOf(parameters), isLive: parameters.get("live") === "1", lines };
+  const view = viewOf(parameters);
   const update = (change: Partial<View>): void => {
     const next = change.paths?.length === 0 ? "" : queryOf({ ...view, ...change });
     writeStored(key, next);

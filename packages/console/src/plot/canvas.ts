@@ -3,18 +3,20 @@
 import uPlot from "uplot";
 import { drawBand } from "./bands.ts";
 import { type Curve, isBand } from "./curve.ts";
-import { drawCurve, type Pen } from "./draw.ts";
-import type { Layout } from "./lanes.ts";
+import { drawCloud, drawCurve, type Pen } from "./draw.ts";
+import type { Lane, Layout } from "./lanes.ts";
 import type { Mark, Range } from "./time.ts";
+import { drawBars } from "./time-bars.ts";
 
 export interface Picture {
   readonly curves: readonly Curve[];
   readonly range: Range;
+  readonly scales: readonly Lane[];
   readonly layout: Layout;
   readonly stateColors: ReadonlyMap<string, string>;
   /** In pixels. Another size needs a new canvas. */
   readonly fontSize: number;
-  readonly timeMarks: readonly Mark[];
+  readonly xMarks: readonly Mark[];
   readonly isCompact: boolean;
   /** Both get fractions of the plot's width and height. */
   readonly onCursor: (cursor: Cursor | undefined) => void;
@@ -45,6 +47,11 @@ export function timeAxisHeight(fontSize: number, isCompact: boolean): number {
   return Math.round(6 + fontSize * (isCompact ? 1.3 : 2.7));
 }
 
+/** The curves that share a scale with this one. */
+export function laneOf(curve: Curve, { scales }: Picture): Lane {
+  return scales.find((lane) => lane.includes(curve)) ?? [curve];
+}
+
 /** A canvas understands neither variables nor `light-dark()`. */
 function resolve(color: string, { root }: uPlot): string {
   root.style.color = color;
@@ -59,6 +66,7 @@ function draw(plot: uPlot, picture: Picture, first: number): number {
   const ratio = (uPlot.pxRatio * fontSize) / DEFAULT_FONT_SIZE;
   const resolved = new Map([...new Set(stateColors.values())].map((color) => [color, resolve(color, plot)]));
   const colorOf = (state: string): string => resolved.get(stateColors.get(state) ?? "") ?? "";
+  const background = resolve("var(--surface)", plot);
   const perTick = box.width / Number(range.to - range.from);
   context.save();
   context.beginPath();
@@ -76,9 +84,12 @@ function draw(plot: uPlot, picture: Picture, first: number): number {
       x: (x) => box.left + x * perTick,
       y: (y) => box.top + (1 - place(y)) * box.height,
       hasDots: !isCompact && curve.xs.length * DOT_SPACING_PIXELS * ratio < box.width,
+      background,
       floor: isCompact ? box.top + box.height : undefined,
     };
     if (isBand(curve.kind)) drawBand(curve, pen, { of: colorOf, text: resolve("var(--text)", plot) });
+    else if (curve.barWidths !== undefined) drawBars(curve, laneOf(curve, picture), pen);
+    else if (curve.readX !== undefined) drawCloud(curve, pen);
     else drawCurve(curve, pen);
     if (next >= CURVES_AT_ONCE && performance.now() > endMs) break;
   }
@@ -127,7 +138,7 @@ export function createCanvas(parent: HTMLElement, current: () => Picture): uPlot
     scales: { x: { time: false, range: [0, 1] }, y: { range: [0, 1] } },
     series: [{}, { paths: () => null, points: { show: false } }],
     axes: [
-      { ...axisOf(fontSize, () => current().timeMarks), size: timeAxisHeight(fontSize, isCompact) },
+      { ...axisOf(fontSize, () => current().xMarks), size: timeAxisHeight(fontSize, isCompact) },
       { ...axisOf(fontSize, () => current().layout.marks), size: () => axisWidth(current()) },
     ],
     hooks: {

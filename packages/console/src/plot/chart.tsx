@@ -2,7 +2,6 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { useConsole } from "../ui/context.ts";
 import { type Curve, seriesColor, valuesOf } from "./curve.ts";
-import { Legend } from "./legend.tsx";
 import { Plot } from "./plot.tsx";
 import { ticksOf } from "./time.ts";
 
@@ -50,8 +49,13 @@ export function Chart({ times, lines, ...rest }: ChartProps): JSX.Element {
   }, [times, lines]);
   return (
     <div class="chart">
-      <Plot {...rest} curves={curves} range={{ from, to }} isSeparate={false} />
-      {(!isCompact || lines.length > 1) && <Legend curves={curves} />}
+      <Plot
+        {...rest}
+        curves={curves}
+        range={{ from, to }}
+        isSeparate={false}
+        listsLines={!isCompact || lines.length > 1}
+      />
     </div>
   );
 }

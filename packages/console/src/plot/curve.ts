@@ -8,8 +8,8 @@ export const MAX_CURVES = 50;
 /** The exact time and value of a point. */
 export type Reading = readonly [time: bigint, value: string, remark?: string];
 
-/** How points are connected. `auto` draws steps for values that are sent on change. */
-export type Lines = "auto" | "lines" | "steps";
+/** How numbers are drawn. `auto` draws steps for values that are sent on change, and lines for the others. */
+export type Style = "auto" | "lines" | "steps" | "bars" | "xy";
 
 export interface Curve {
   readonly label: string;
@@ -35,8 +35,20 @@ export interface Curve {
   readonly high: number;
   /** The points that follow an outage, to which no line leads. */
   readonly breaks: ReadonlySet<number>;
+  /** Set for bars: the length of each in ticks. `xs` are then their middles. */
+  readonly barWidths?: readonly number[];
+  /** The points whose windows are partial, with the reason. */
+  readonly partial?: ReadonlyMap<number, string>;
   readonly read: (at: number) => Reading;
+  /** Set in an XY plot, whose `xs` are places on the x-axis: the time or name of a point's row, and its exact x. */
+  readonly readX?: (at: number) => { readonly title: string; readonly value: string };
 }
+
+/** What a scale needs to know about its values. */
+export type ScaledValues = Pick<Curve, "kind" | "unit" | "origin" | "low" | "high" | "barWidths">;
+
+/** Replaces the time axis in an XY plot. */
+export type XAxis = ScaledValues & Pick<Curve, "label">;
 
 const KINDS: Readonly<Record<string, Curve["kind"]>> = {
   BOOLEAN: "boolean",
@@ -55,6 +67,11 @@ export function kindOf(type: string): Curve["kind"] | undefined {
 
 export function isBand(kind: Curve["kind"]): boolean {
   return kind === "boolean" || kind === "text";
+}
+
+export function isNumeric(type: string): boolean {
+  const kind = kindOf(type);
+  return kind !== undefined && !isBand(kind);
 }
 
 /** After the eight colors of the theme come darker and lighter mixtures of them. */
@@ -98,7 +115,7 @@ export const OUTAGE_FACTOR = 6;
 const NEIGHBORS = 5;
 
 /** The median interval that leads to the points from `from` to before `to`, or 0. */
-function usualInterval(xs: readonly number[], from: number, to: number): number {
+export function usualInterval(xs: readonly number[], from: number, to: number): number {
   const intervals: number[] = [];
   const stride = Math.ceil((to - from) / 200);
   for (let at = Math.max(1, from); at < Math.min(to, xs.length); at += stride)
@@ -138,12 +155,12 @@ function isPeriodic(xs: readonly number[]): boolean {
  * Decides whether the values hold. A periodic series does not, because its silence is an outage. Points before the
  * range have negative `xs`.
  */
-export function holds(kind: Curve["kind"], xs: readonly number[], cells: readonly Cell[], lines: Lines): boolean {
-  if (lines === "steps") return true;
+export function holds(kind: Curve["kind"], xs: readonly number[], cells: readonly Cell[], style: Style): boolean {
+  if (style === "steps") return true;
   // A state that never repeats is sent on change, even if the machine has a fixed cycle.
   if (isBand(kind)) return !isPeriodic(xs) || cells.every((cell, at) => cell !== cells[at - 1]);
   const isFirstPoint = xs.length === 1 && (xs[0] ?? 0) >= 0;
-  return lines === "auto" && !isFirstPoint && !isPeriodic(xs);
+  return style === "auto" && !isFirstPoint && !isPeriodic(xs);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { type Curve, isBand } from "./curve.ts";
 import { shortLabels } from "./names.ts";
-import { flattensAny, type Scale, type ScaleOptions, scaleOf } from "./scales.ts";
+import { flattensAny, hasBars, type Scale, type ScaleOptions, scaleOf } from "./scales.ts";
 import type { Mark } from "./time.ts";
 
 export type Lane = readonly Curve[];
@@ -25,7 +25,8 @@ export function scaleLanes(curves: readonly Curve[], isSeparate: boolean | undef
   if (isSeparate === true || numeric.length < 2) return split(numeric);
   if (isSeparate === false) return [numeric];
   const byUnit = [...Map.groupBy(numeric, ({ unit }) => unit).values()];
-  const bySize = byUnit.flatMap((lane) => (flattensAny(lane) ? split(lane) : [lane]));
+  // Bars of one unit are there to be compared by their lengths.
+  const bySize = byUnit.flatMap((lane) => (flattensAny(lane) && !hasBars(lane) ? split(lane) : [lane]));
   return [bySize, byUnit].find(({ length }) => length <= MAX_AUTOMATIC_LANES) ?? [numeric];
 }
 

@@ -4,16 +4,23 @@ import type uPlot from "uplot";
 import { useConsole } from "../ui/context.ts";
 import { stateColors } from "./bands.ts";
 import { type Cursor, createCanvas, DEFAULT_FONT_SIZE, type Picture, TOP_PADDING, timeAxisHeight } from "./canvas.ts";
-import { type Curve, nearest } from "./curve.ts";
+import { type Curve, nearest, type XAxis } from "./curve.ts";
 import { fittingFontSize, layoutOf, neededHeight, scaleLanes } from "./lanes.ts";
-import { LaneTitles, StateLegend } from "./legend.tsx";
+import { LaneTitles, Legend, XAxisTitle } from "./legend.tsx";
 import { Readout } from "./readout.tsx";
+import { scaleOf } from "./scales.ts";
 import { type Range, timeMarks } from "./time.ts";
+import { rangeWithBars } from "./time-bars.ts";
+import { XyReadout } from "./xy-readout.tsx";
 
 interface PlotProps {
   readonly label: string;
   readonly curves: readonly Curve[];
   readonly range: Range;
+  /** Makes it an XY plot. */
+  readonly xAxis?: XAxis | undefined;
+  /** False if the page has its own list of the lines. */
+  readonly listsLines?: boolean;
   /** In pixels. By default, the plot fills a flex column. */
   readonly height?: number | undefined;
   readonly format?: ((value: number) => string) | undefined;
@@ -24,7 +31,7 @@ interface PlotProps {
 }
 
 /** Moves along the points of the first curve that has any. */
-function cursorAfter(key: string, cursor: Cursor | undefined, { curves, range }: Picture): Cursor | undefined {
+function cursorAfter(key: string, cursor: Cursor | undefined, { curves, range, layout }: Picture): Cursor | undefined {
   const curve = curves.find(({ xs }) => xs.length > 0);
   if (curve === undefined) return undefined;
   const { xs } = curve;
@@ -37,7 +44,10 @@ function cursorAfter(key: string, cursor: Cursor | undefined, { curves, range }:
     ArrowRight: xs.find((x) => x > (now ?? -Infinity)),
   };
   const x = targets[key];
-  return x === undefined ? undefined : { x: x / length, y: 0 };
+  if (x === undefined) return undefined;
+  // An XY plot reads the point that is nearest in both directions.
+  const y = curve.readX ? layout.places[curves.indexOf(curve)]?.(curve.ys[xs.indexOf(x)] ?? 0) : 0;
+  return { x: x / length, y: y ?? 0 };
 }
 
 interface Size {
@@ -62,9 +72,10 @@ function useSize(parent: RefObject<HTMLElement | null>): Size {
   return size;
 }
 
-/** Curves over time. It follows the size of its container, the theme and the time zone. */
+/** Curves over time or over `xAxis`, with their legend. It follows the size of its container, the theme and the time zone. */
 export function Plot(props: PlotProps): JSX.Element {
-  const { label, curves, range, height, format, isCompact = false, isSeparate, onZoom } = props;
+  const { label, curves, xAxis, height, format, isCompact = false, listsLines = true, isSeparate, onZoom } = props;
+  const range = rangeWithBars(props.range, curves);
   const { zone, precision, theme } = useConsole();
   const parent = useRef<HTMLDivElement>(null);
   const canvas = useRef<uPlot | undefined>(undefined);
@@ -76,9 +87,13 @@ export function Plot(props: PlotProps): JSX.Element {
   const colors = useMemo(() => stateColors(curves), [curves]);
   const axes = useMemo(() => {
     const inner = Math.max(1, size.height - TOP_PADDING - timeAxisHeight(fontSize, isCompact));
+    const width = (size.width * DEFAULT_FONT_SIZE) / fontSize - 70;
+    // Labels need twice the room side by side that they need above each other.
+    const xOptions = { height: width / 2, fontSize: DEFAULT_FONT_SIZE, isFromZero: false, format: undefined };
     return {
+      scales: lanes,
       layout: layoutOf(curves, lanes, { height: inner, fontSize, isFromZero: isCompact, format }),
-      timeMarks: timeMarks(range, (size.width * DEFAULT_FONT_SIZE) / fontSize - 70, clock, isCompact),
+      xMarks: xAxis ? scaleOf([xAxis], xOptions).marks : timeMarks(range, width, clock, isCompact),
     };
   }, [lanes, range.from, range.to, size, zone]);
   const timeAt = (x: number): bigint => range.from + BigInt(Math.round(x * Number(range.to - range.from)));
@@ -106,16 +121,17 @@ export function Plot(props: PlotProps): JSX.Element {
     height === undefined
       ? { "--lanes-height": `${neededHeight(curves, lanes)}em` }
       : { flex: "none", height: `${height}px`, minHeight: 0 };
+  const area = canvas.current?.over;
   return (
     <>
       <div class="plot" style={style}>
         <div ref={parent} class="canvas" role="img" aria-label={label} {...keyboard} />
         {size.width > 0 && <LaneTitles picture={picture} />}
-        {cursor && canvas.current && (
-          <Readout picture={picture} cursor={cursor} clock={clock} area={canvas.current.over} />
-        )}
+        {xAxis && <XAxisTitle xAxis={xAxis} />}
+        {cursor && area && xAxis && <XyReadout picture={picture} xAxis={xAxis} cursor={cursor} area={area} />}
+        {cursor && area && !xAxis && <Readout picture={picture} cursor={cursor} clock={clock} area={area} />}
       </div>
-      <StateLegend colors={colors} />
+      <Legend picture={picture} listsLines={listsLines} />
     </>
   );
 }

@@ -2,10 +2,11 @@
 
 import type { JSX } from "preact";
 import { stateText } from "./bands.ts";
-import type { Cursor, Picture } from "./canvas.ts";
+import { type Cursor, laneOf, type Picture } from "./canvas.ts";
 import { heldAt, isBand, nearest } from "./curve.ts";
 import { withUnit } from "./names.ts";
 import { type Clock, timeText } from "./time.ts";
+import { barEdges } from "./time-bars.ts";
 
 const MOST_LINES = 8;
 /** Points that are farther from the nearest one, as a fraction of the width, are left out. */
@@ -13,6 +14,29 @@ const REACH = 0.02;
 
 export function Swatch({ color }: { readonly color: string }): JSX.Element {
   return <span class="swatch" style={{ background: color }} />;
+}
+
+/** `at` is in fractions of the area. */
+export function Marker(props: {
+  readonly area: HTMLElement;
+  readonly at: Cursor;
+  readonly color: string;
+}): JSX.Element {
+  const { area, at, color } = props;
+  const left = area.offsetLeft + at.x * area.clientWidth;
+  const top = area.offsetTop + (1 - at.y) * area.clientHeight;
+  return <span class="marker" style={{ left: `${left}px`, top: `${top}px`, background: color }} />;
+}
+
+/** The box takes the corner that is farthest from the cursor, so that it does not cover what the user points at. */
+export function cornerOf(
+  { offsetLeft, offsetTop, clientHeight }: HTMLElement,
+  { x, y }: Cursor,
+): Record<string, string> {
+  return {
+    ...(x < 0.5 ? { right: "8px" } : { left: `${offsetLeft + 8}px` }),
+    ...(y < 0.5 ? { top: "4px" } : { bottom: `calc(100% - ${offsetTop + clientHeight - 4}px)` }),
+  };
 }
 
 interface ReadoutProps {
@@ -45,7 +69,8 @@ export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Ele
     const distance = Math.abs((curve.xs[at] ?? Infinity) - anchor);
     if (held < 0 && distance > REACH * length) return [];
     const [time, text, remark] = curve.read(at);
-    const x = (held < 0 ? (curve.xs[at] ?? 0) : anchor) / length;
+    const [left, right] = curve.barWidths ? barEdges(curve, at, laneOf(curve, picture)) : [curve.xs[at] ?? 0];
+    const x = (held < 0 ? (left + (right ?? left)) / 2 : anchor) / length;
     const own = curve.ys[at] ?? 0;
     const y = layout.places[index]?.(isBand(curve.kind) ? 0.5 : own) ?? 0;
     const color = isBand(curve.kind) ? (stateColors.get(curve.states[own] ?? "") ?? "") : curve.color;
@@ -58,24 +83,14 @@ export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Ele
     .toSorted((a, b) => Math.abs(a.y - cursor.y) - Math.abs(b.y - cursor.y))
     .slice(0, MOST_LINES)
     .sort((a, b) => a.index - b.index);
-  const { offsetLeft: left, offsetTop: top, clientWidth: width, clientHeight: height } = area;
-  // The box takes the corner that is farthest from the cursor, so that it does not cover what the user points at.
-  const corner = {
-    ...(anchor < length / 2 ? { right: "8px" } : { left: `${left + 8}px` }),
-    ...(cursor.y < 0.5 ? { top: "4px" } : { bottom: `calc(100% - ${top + height - 4}px)` }),
-  };
   return (
     <>
       {shown
         .filter(({ y }) => !Number.isNaN(y))
         .map(({ color, index, x, y }) => (
-          <span
-            key={index}
-            class="marker"
-            style={{ left: `${left + x * width}px`, top: `${top + (1 - y) * height}px`, background: color }}
-          />
+          <Marker key={index} area={area} at={{ x, y }} color={color} />
         ))}
-      <div class="readout" role="status" style={corner}>
+      <div class="readout" role="status" style={cornerOf(area, { x: anchor / length, y: cursor.y })}>
         <strong>
           {title.isHeld && title.distance > 0 && "As of "}
           {timeText(title.time, clock)}

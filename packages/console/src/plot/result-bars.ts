@@ -1,7 +1,7 @@
 /* Turns a result without a time axis into bars. */
 
 import type { Cell, Column, Row } from "../api/sql.ts";
-import { isBand, kindOf } from "./curve.ts";
+import { isNumeric } from "./curve.ts";
 import { shortLabels } from "./names.ts";
 import { isLastResult, type Units } from "./units.ts";
 
@@ -19,11 +19,6 @@ export interface ResultBars {
   readonly rows: readonly { readonly label: string; readonly bars: readonly Bar[] }[];
   /** The number of values that have no bar. */
   readonly omitted: number;
-}
-
-function isNumeric(type: Cell = null): boolean {
-  const kind = kindOf(String(type));
-  return kind !== undefined && !isBand(kind);
 }
 
 export function hasTimeAxis(columns: readonly Column[]): boolean {
@@ -55,7 +50,7 @@ export function resultBars(
   if (isLastResult(columns)) {
     const list = rows.flatMap(([, path, value = null, type], at) => {
       const unit = units[2] ?? rowUnits?.[at] ?? undefined;
-      return isNumeric(type) ? { label: String(path), bars: [{ value, unit }] } : [];
+      return isNumeric(String(type)) ? { label: String(path), bars: [{ value, unit }] } : [];
     });
     return barsOf(["Last value"], list, rows.length);
   }

@@ -1,19 +1,23 @@
 /* Turns the result of any query into curves. */
 
+import type { ResultWindows } from "@ringtide/proto";
 import type { Cell, Column, Row } from "../api/sql.ts";
 import {
   type Curve,
   holds,
   isBand,
   kindOf,
-  type Lines,
   MAX_CURVES,
   pointCurve,
   reducedTiming,
+  type Style,
   seriesColor,
+  type XAxis,
 } from "./curve.ts";
 import { type Clock, parseTime, type Range } from "./time.ts";
+import { barCurve } from "./time-bars.ts";
 import type { Units } from "./units.ts";
+import { partialReasonOf, withPartialWindows } from "./windows.ts";
 
 export interface CurveOptions {
   /** By default, that of the rows. */
@@ -24,13 +28,18 @@ export interface CurveOptions {
   readonly now?: bigint | undefined;
   /** Whether the rows have only the extremes and ends of short windows. */
   readonly isReduced?: boolean | undefined;
-  readonly lines?: Lines | undefined;
+  readonly windows?: ResultWindows | undefined;
+  readonly style?: Style | undefined;
   readonly units?: Units | undefined;
 }
 
 export interface ResultCurves {
   readonly curves: readonly Curve[];
   readonly range: Range;
+  /** Set for an XY plot. */
+  readonly xAxis?: XAxis;
+  /** The number of rows that an XY plot lacks, because they have only an x or only a y. */
+  readonly unpaired?: number;
   /** The number of curves beyond the limit. */
   readonly omitted: number;
   /** The number of NaN and infinite values. */
@@ -42,6 +51,11 @@ export interface ResultCurves {
 interface Points {
   readonly times: bigint[];
   readonly cells: Cell[];
+}
+
+/** Prepares the curves of a small result without a pause. */
+export function completed(work: Generator<void, ResultCurves>): ResultCurves {
+  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
 }
 
 /** The column with the end of each row's episode, or -1. */
@@ -64,7 +78,7 @@ function withEnds({ times, cells }: Points, ends: readonly bigint[]): Points {
 }
 
 /** Groups the numbers of the rows by their keys. Yields whenever the page may need to handle input. */
-function* groupsOf(rows: readonly Row[], keys: number): Generator<void, number[][]> {
+export function* groupsOf(rows: readonly Row[], keys: number): Generator<void, number[][]> {
   if (keys === 0) return [[...rows.keys()]];
   const groups = new Map<string, number[]>();
   for (const [at, row] of rows.entries()) {
@@ -97,16 +111,40 @@ function* keyColumns(columns: readonly Column[], rows: readonly Row[]): Generato
   return keys;
 }
 
-function rangeOf(times: readonly bigint[], wanted: Range | undefined): Range {
+/** The start of the labels of a row's curves, from its first `keys` columns after the time. */
+export function keyPrefix(columns: readonly Column[], row: Row, keys: number): string {
+  const parts = columns
+    .slice(1, 1 + keys)
+    .map(({ name }, at) => (name === "Device" ? `${row[at + 1]}.` : `${name}=${row[at + 1]} `));
+  return parts.join("");
+}
+
+function rangeOf(times: readonly bigint[], { range: wanted, windows, style }: CurveOptions): Range {
   let [from = 0n, last = 0n] = [wanted?.from ?? times[0], times[0]];
   for (const time of times) {
     if (time < from) from = time;
     if (time > last) last = time;
   }
+  if (wanted === undefined && style === "bars" && windows?.isLabeledByEnd) from -= BigInt(windows.length);
   // The first window of GROUP BY may begin before the wanted range.
   if (wanted !== undefined) return { from, to: wanted.to };
   const margin = (last - from) / 100n + 1n;
   return { from: from - margin, to: last + margin };
+}
+
+/** `values` is the number of columns that are drawn, and `hasEnds` is true for episodes. */
+function curveOf(
+  head: Pick<Curve, "label" | "color" | "unit" | "kind" | "xs" | "end">,
+  { times, cells }: Points,
+  { values, hasEnds }: { readonly values: number; readonly hasEnds: boolean },
+  { style = "auto", isReduced, windows }: CurveOptions,
+): Curve & { readonly skipped: number } {
+  const timeOf = (point: number): bigint => times[point] ?? 0n;
+  if (style === "bars" && !isBand(head.kind)) return barCurve(head, cells, timeOf, windows);
+  const reduced = isReduced ? reducedTiming(head.xs, values) : undefined;
+  const detected = hasEnds ? "steps" : reduced?.isPeriodic ? "lines" : "auto";
+  const isHeld = holds(head.kind, head.xs, cells, style === "lines" || style === "steps" ? style : detected);
+  return pointCurve({ ...head, isHeld }, cells, timeOf, reduced?.minOutage);
 }
 
 /** The first column must be the time. Yields as `groupsOf` does. */
@@ -116,7 +154,8 @@ export function* resultCurves(
   clock: Clock,
   options: CurveOptions,
 ): Generator<void, ResultCurves> {
-  const { before = [], lines = "auto" } = options;
+  const { before = [], windows } = options;
+  const reasonAt = partialReasonOf(windows, clock);
   const rows = before.concat(inRange);
   const times: bigint[] = [];
   const ends: bigint[] = [];
@@ -126,7 +165,7 @@ export function* resultCurves(
     times.push(parseTime(String(row[0]), clock) ?? 0n);
     if (endAt > 0) ends.push(parseTime(String(row[endAt]), clock) ?? times.at(-1) ?? 0n);
   }
-  const range = rangeOf(times.slice(before.length).concat(ends), options.range);
+  const range = rangeOf(times.slice(before.length).concat(ends), options);
   const { now = range.to } = options;
   const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const offsets = times.map((time) => Number(time - range.from));
@@ -137,10 +176,7 @@ export function* resultCurves(
   for (const set of yield* groupsOf(rows, keys)) {
     yield;
     set.sort((a, b) => (offsets[a] ?? 0) - (offsets[b] ?? 0));
-    const tags = rows[set[0] ?? 0]?.slice(1, 1 + keys) ?? [];
-    const prefix = tags.map((tag, at) =>
-      columns[at + 1]?.name === "Device" ? `${tag}.` : `${columns[at + 1]?.name}=${tag} `,
-    );
+    const prefix = keyPrefix(columns, rows[set[0] ?? 0] ?? [], keys);
     for (const { name, at, kind } of values) {
       const cellOf = (row: number): Cell => rows[row]?.[at] ?? null;
       if (kind === undefined || !set.some((row) => cellOf(row) !== null)) continue;
@@ -154,18 +190,16 @@ export function* resultCurves(
       const points = ownEnds === undefined ? starts : withEnds(starts, ownEnds);
       const xs = points.times.map((time) => Number(time - range.from));
       yield;
-      const reduced = options.isReduced ? reducedTiming(xs, values.length) : undefined;
-      const detected = endAt > 0 ? "steps" : reduced?.isPeriodic ? "lines" : "auto";
       const head = {
-        label: prefix.join("") + name,
+        label: prefix + name,
         color: seriesColor(curves.filter((curve) => !isBand(curve.kind)).length),
         unit: options.units?.[at] || undefined,
         kind,
-        isHeld: holds(kind, xs, points.cells, lines === "auto" ? detected : lines),
         xs,
         end,
       };
-      curves.push(pointCurve(head, points.cells, (point) => points.times[point] ?? 0n, reduced?.minOutage));
+      const curve = curveOf(head, points, { values: values.length, hasEnds: endAt > 0 }, options);
+      curves.push(windows === undefined ? curve : withPartialWindows(curve, reasonAt));
     }
   }
   const otherColumns = values.filter(({ kind, at }) => kind === undefined && at !== endAt).map(({ name }) => name);

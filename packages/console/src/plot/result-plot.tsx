@@ -5,13 +5,13 @@ import { useConsole } from "../ui/context.ts";
 import { counted, countText } from "../ui/format.ts";
 import { Empty, Loading } from "../ui/parts.tsx";
 import { Bars } from "./bars.tsx";
-import type { Lines } from "./curve.ts";
-import { scaleLanes } from "./lanes.ts";
-import { Legend, PlotOptions } from "./legend.tsx";
+import type { Style } from "./curve.ts";
+import { PlotOptions } from "./legend.tsx";
 import { shortLabels } from "./names.ts";
 import { Plot } from "./plot.tsx";
 import { hasTimeAxis, resultBars } from "./result-bars.ts";
 import { type CurveOptions, type ResultCurves, resultCurves } from "./result-curves.ts";
+import { resultXy } from "./result-xy.ts";
 import { type Units, useUnits } from "./units.ts";
 
 interface ResultPlotProps extends CurveOptions {
@@ -23,21 +23,32 @@ interface ResultPlotProps extends CurveOptions {
   readonly sql?: string | undefined;
   /** The accessible name. */
   readonly label?: string | undefined;
-  /** Has no buttons, and shrinks to the height of its parent. */
+  /** Adds the buttons that choose the style. */
+  readonly onStyle?: (style: Style) => void;
+  /** Shrinks to the height of its parent. */
   readonly isCompact?: boolean | undefined;
 }
 
 /** The longest time for which the preparation of the curves holds up the page. */
 const SLICE_MS = 15;
 
-function remarksOf({ curves, range, omitted, skipped, otherColumns }: ResultCurves): string {
+export function remarksOf({
+  curves,
+  range,
+  xAxis,
+  omitted,
+  skipped,
+  unpaired = 0,
+  otherColumns,
+}: ResultCurves): string {
   const others = otherColumns.length > 3 ? counted(otherColumns.length, "column") : otherColumns.join(", ");
   // A flat line must not pass for a sensor that still reports.
-  const silent = curves.filter(({ xs, read }) => xs.length === 0 || read(xs.length - 1)[0] < range.from);
+  const silent = xAxis ? [] : curves.filter(({ xs, read }) => xs.length === 0 || read(xs.length - 1)[0] < range.from);
   const names = shortLabels(silent.map(({ label }) => label));
   return [
     omitted > 0 && `The first ${curves.length} series are drawn, and ${countText(omitted)} more are not.`,
     skipped > 0 && `Not drawn: ${counted(skipped, "NaN or infinite value")}.`,
+    unpaired > 0 && `Not drawn: ${counted(unpaired, "row")} with only an x or only a y.`,
     others !== "" && `Not drawn because of the type: ${others}.`,
     names.length > 0 && `No point in this range: ${names.length > 3 ? `${names.length} series` : names.join(", ")}.`,
   ]
@@ -47,11 +58,11 @@ function remarksOf({ curves, range, omitted, skipped, otherColumns }: ResultCurv
 
 /** The previous curves stay until the next ones are complete, so that new rows cause no flicker. */
 function useCurves(props: ResultPlotProps): ResultCurves | undefined {
-  const { columns, rows, range, now, lines, units } = props;
+  const { columns, rows, range, now, style, units, windows } = props;
   const clock = useConsole();
   const [result, setResult] = useState<ResultCurves | undefined>(undefined);
   useEffect(() => {
-    const work = resultCurves(columns, rows, clock, props);
+    const work = (style === "xy" ? resultXy : resultCurves)(columns, rows, clock, props);
     const proceed = (): void => {
       const end = performance.now() + SLICE_MS;
       let step = work.next();
@@ -61,7 +72,7 @@ function useCurves(props: ResultPlotProps): ResultCurves | undefined {
     };
     let timer = setTimeout(proceed);
     return () => clearTimeout(timer);
-  }, [columns, rows, rows.length, range?.from, range?.to, now, lines, JSON.stringify(units)]);
+  }, [columns, rows, rows.length, range?.from, range?.to, now, style, JSON.stringify([units, windows])]);
   return result;
 }
 
@@ -73,28 +84,44 @@ function NothingToPlot({ rows, reason }: { readonly rows: readonly Row[]; readon
   );
 }
 
-function TimePlot(props: ResultPlotProps & { readonly label: string }): JSX.Element {
-  const { label, rows, isCompact = false } = props;
-  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
-  const [chosen, onLines] = useState<Lines | undefined>(undefined);
-  const lines = chosen ?? props.lines ?? "auto";
-  const result = useCurves({ ...props, lines });
-  if (result === undefined) return <Loading />;
-  const { curves, range } = result;
-  if (curves.length === 0) return <NothingToPlot rows={rows} reason="The result has no numbers, booleans or texts." />;
-  const remarks = remarksOf(result);
-  const isNamedInPlot = curves.length > 1 && scaleLanes(curves, isSeparate).every(({ length }) => length === 1);
+export function XyAdvice({ unpaired }: { readonly unpaired: number | undefined }): JSX.Element {
+  const reason = unpaired
+    ? "No row has both an x and a y. To pair series with different timestamps, aggregate them by time."
+    : "An XY plot needs two series with numbers. The first is the x-axis.";
   return (
-    <div class={`chart result-plot ${isCompact ? "compact" : ""}`}>
-      <Plot label={label} curves={curves} range={range} isSeparate={isSeparate} />
-      {!isNamedInPlot && <Legend curves={curves} />}
-      {remarks !== "" && <p class="muted">{remarks}</p>}
-      {!isCompact && (
+    <Empty icon="explorer" title="Nothing to plot">
+      <p>{reason}</p>
+    </Empty>
+  );
+}
+
+function CurvePlot(props: ResultPlotProps & { readonly label: string }): JSX.Element {
+  const { label, rows, style = "auto", onStyle } = props;
+  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
+  const result = useCurves(props);
+  if (result === undefined) return <Loading />;
+  const { curves, range, xAxis } = result;
+  const remarks = remarksOf(result);
+  const nothing =
+    style === "xy" && rows.length > 0 ? (
+      <XyAdvice unpaired={result.unpaired} />
+    ) : (
+      <NothingToPlot rows={rows} reason="The result has no numbers, booleans or texts." />
+    );
+  return (
+    <div class={`chart result-plot ${props.isCompact ? "compact" : ""}`}>
+      {curves.length === 0 ? (
+        nothing
+      ) : (
+        <Plot label={label} curves={curves} range={range} xAxis={xAxis} isSeparate={isSeparate} />
+      )}
+      {curves.length > 0 && remarks !== "" && <p class="muted">{remarks}</p>}
+      {onStyle && (
         <div class="row">
           <PlotOptions
             curves={curves}
-            lines={lines}
-            onLines={onLines}
+            style={style}
+            onStyle={onStyle}
             isSeparate={isSeparate}
             onSeparate={onSeparate}
           />
@@ -104,12 +131,12 @@ function TimePlot(props: ResultPlotProps & { readonly label: string }): JSX.Elem
   );
 }
 
-/** Draws the result of a query over time or as bars, or says why it cannot. It fills a flex column. */
+/** Draws the result of a query, or says why it cannot. It fills a flex column. */
 export function ResultPlot(props: ResultPlotProps): JSX.Element {
-  const { columns, rows, sql, label = "Plot of the result" } = props;
+  const { columns, rows, sql, style, label = "Plot of the result" } = props;
   const found = useUnits(columns, rows, props.units === undefined ? sql : undefined);
   const units = props.units ?? found.units;
-  if (hasTimeAxis(columns)) return <TimePlot {...props} label={label} units={units} />;
+  if (hasTimeAxis(columns) || style === "xy") return <CurvePlot {...props} label={label} units={units} />;
   const bars = resultBars(columns, rows, units, props.rowUnits ?? found.rowUnits);
   if (bars.rows.length === 0)
     return <NothingToPlot rows={rows} reason="The result has no numbers. Show it as a table." />;

@@ -1,6 +1,6 @@
 /* A vertical scale for one or more curves. */
 
-import type { Curve } from "./curve.ts";
+import type { ScaledValues } from "./curve.ts";
 import { withUnit } from "./names.ts";
 import type { Mark } from "./time.ts";
 
@@ -29,16 +29,20 @@ export function numberText(value: number): string {
   return NUMBER.format(value === 0 ? 0 : value);
 }
 
+export function hasBars(curves: readonly ScaledValues[]): boolean {
+  return curves.some(({ barWidths }) => barWidths !== undefined);
+}
+
 /** The extent of the curves on a common scale, relative to a common origin. */
-function extentOf(curves: readonly Curve[]): { origin: bigint; low: number; high: number } {
+function extentOf(curves: readonly ScaledValues[]): { origin: bigint; low: number; high: number } {
   const drawn = curves.filter(({ low, high }) => low <= high);
-  const origin = drawn.every((curve) => curve.origin !== 0n) ? (drawn[0]?.origin ?? 0n) : 0n;
+  const origin = drawn.every((curve) => curve.origin !== 0n) && !hasBars(curves) ? (drawn[0]?.origin ?? 0n) : 0n;
   const ends = drawn.flatMap((curve) => [curve.low, curve.high].map((y) => y + Number(curve.origin - origin)));
   return ends.length === 0 ? { origin, low: 0, high: 0 } : { origin, low: Math.min(...ends), high: Math.max(...ends) };
 }
 
 /** Whether a common scale would flatten a curve. */
-export function flattensAny(curves: readonly Curve[]): boolean {
+export function flattensAny(curves: readonly ScaledValues[]): boolean {
   const { low, high } = extentOf(curves);
   return curves.some((curve) => curve.high > curve.low && curve.high - curve.low < (high - low) / 30);
 }
@@ -54,11 +58,15 @@ function roundValues(low: number, high: number, count: number, isWhole: boolean)
   return values.length < 2 && count < 10 ? roundValues(low, high, 2 * count, isWhole) : values;
 }
 
-export function scaleOf(curves: readonly Curve[], { height, fontSize, isFromZero, format }: ScaleOptions): Scale {
+export function scaleOf(curves: readonly ScaledValues[], options: ScaleOptions): Scale {
+  const { height, fontSize, format } = options;
+  // The length of a bar is its value, so its scale must include zero.
+  const isFromZero = options.isFromZero || hasBars(curves);
   const { origin, ...extent } = extentOf(curves);
   const isWhole = curves.every(({ kind }) => kind !== "real");
   // Halves, because the difference of two doubles can overflow.
-  let [low, high] = [(isFromZero ? Math.min(0, extent.low) : extent.low) / 2, extent.high / 2];
+  let [low, high] = [extent.low / 2, extent.high / 2];
+  if (isFromZero) [low, high] = [Math.min(0, low), Math.max(0, high)];
   const isFlat = high - low <= Math.max(1e-300, Math.abs(high) * 1e-14);
   const margin = isFlat ? Math.max(Math.abs(high) / 20, isWhole || high === 0 ? 0.5 : 1e-300) : (high - low) * 0.06;
   if (!isFromZero || low < 0) low -= margin;

@@ -29,11 +29,23 @@ export function floorTo(time: bigint, step: bigint): bigint {
   return time - (((time % step) + step) % step);
 }
 
-function msOf(time: bigint, { precision }: Clock): number {
+export const LAST_TIME = 2n ** 63n - 1n;
+
+/** Limits a range to the times that SQL accepts. */
+export function validRange({ from, to }: Range): Range {
+  const clamp = (time: bigint, least: bigint, most: bigint): bigint => {
+    if (time < least) return least;
+    return time < most + 1n ? time : most;
+  };
+  const start = clamp(from, -LAST_TIME, LAST_TIME - 1n);
+  return { from: start, to: clamp(to, start + 1n, LAST_TIME) };
+}
+
+export function msOf(time: bigint, { precision }: Clock): number {
   return Number(floorTo(time, TICKS_PER_MS[precision]) / TICKS_PER_MS[precision]);
 }
 
-function hasDate(ms: number): boolean {
+export function hasDate(ms: number): boolean {
   return ms > FIRST_MS && ms < LAST_MS;
 }
 
@@ -53,12 +65,12 @@ function offsetMs(text: string): number {
 }
 
 /** The time at which a clock in UTC shows what the zone's clock shows at `ms`. */
-function localMs(ms: number, zone: string): number {
+export function localMs(ms: number, zone: string): number {
   return ms + offsetMs(offsetText(ms, zone));
 }
 
 /** As in SQL, an ambiguous local time means the earlier instant, and a skipped one moves forward. */
-function instantMs(local: number, zone: string): number {
+export function instantMs(local: number, zone: string): number {
   const [before = 0, after = 0] = [-DAY, DAY].map((shift) => local - offsetMs(offsetText(local + shift, zone)));
   return localMs(before, zone) !== local && localMs(after, zone) === local ? after : before;
 }
@@ -73,6 +85,11 @@ export function timeText(time: bigint, clock: Clock): string {
   const fraction = `.${String(second + time - floorTo(time, second)).slice(1)}`.replace(/\.?(000)+$/, "");
   const isNearChange = offsetText(ms - HOUR, zone) !== offsetText(ms + HOUR, zone);
   return text + fraction + (isNearChange ? ` ${offsetText(ms, zone)}` : "");
+}
+
+/** Like `timeText`, but without the seconds of a whole minute. */
+export function shortTimeText(time: bigint, clock: Clock): string {
+  return timeText(time, clock).replace(/( \d\d:\d\d):00(?!\.)/, "$1");
 }
 
 /** Reads what `timeText` and the node write. The seconds, or the whole time of day, may be missing. */

@@ -1,14 +1,15 @@
 /* What a run has produced: its status, its messages, and the rows as a table, plot or plan. */
 
-import type { ConsoleDownload } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { asCallError, type CallError, call } from "../api/calls.ts";
-import { AddToDashboard } from "../dashboards/add-button.tsx";
+import { AddToDashboard, panelStyle } from "../dashboards/add-button.tsx";
+import type { Style } from "../plot/curve.ts";
+import { hasTimeAxis } from "../plot/result-bars.ts";
 import { ResultPlot } from "../plot/result-plot.tsx";
+import { useWindows } from "../plot/windows.ts";
+import { Download } from "../ui/download.tsx";
 import { bytesText, counted, countText, durationText, sentence } from "../ui/format.ts";
-import { Icon } from "../ui/icon.tsx";
-import { Choice, Empty, ErrorNotice, Loading, Notes, Notice } from "../ui/parts.tsx";
+import { Choice, Empty, Loading, Notes, Notice } from "../ui/parts.tsx";
 import { Grid } from "./grid.tsx";
 import { withoutPasswords } from "./passwords.ts";
 import { Plan } from "./plan.tsx";
@@ -26,8 +27,6 @@ const VIEWS: Readonly<Record<Step["kind"], readonly View[]>> = {
 };
 const VIEW_NAMES = { table: "Table", plot: "Plot", plan: "Plan" };
 const TICK_MS = 200;
-/** Before a download for Excel, the node runs the query to count its rows. Its query timeout usually comes first. */
-const COUNT_ROWS_MS = 600_000;
 
 interface ResultsProps {
   readonly workspace: Workspace;
@@ -38,6 +37,11 @@ interface ResultsProps {
 interface StepProps {
   readonly run: Run;
   readonly step: Step;
+}
+
+interface PlotProps extends StepProps {
+  readonly style: Style;
+  readonly onStyle: (style: Style) => void;
 }
 
 function outcomeOf({ state, count, summary }: Result): string {
@@ -58,6 +62,8 @@ export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
   const views = VIEWS[kind];
   const view = views.find((each) => each === tab.view) ?? views[0];
   const hasTable = result.columns.length > 0;
+  // Only a plot with times has the buttons that change the style.
+  const style = (hasTimeAxis(result.columns) && tab.style) || "auto";
   const choose = (change: () => void): void => {
     change();
     workspace.say(undefined);
@@ -91,13 +97,26 @@ export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
         )}
         {hasTable && (kind === "select" || kind === "read") && (
           <AddToDashboard
-            panel={{ title: "", kind: view === "plot" ? "plot" : "table", sql: withoutPasswords(step.sql) }}
+            panel={{
+              title: "",
+              sql: withoutPasswords(step.sql),
+              ...(view === "plot" ? panelStyle(style) : { kind: "table" }),
+            }}
           />
         )}
         {hasTable && kind !== "change" && <Download key={step.sql} sql={step.sql} zone={run.request.zone} />}
       </div>
       <Messages run={run} step={step} />
-      {hasTable && <Rows key={`${result.startMs} ${step.from}`} run={run} step={step} view={view} />}
+      {hasTable && (
+        <Rows
+          key={`${result.startMs} ${step.from}`}
+          run={run}
+          step={step}
+          view={view}
+          style={style}
+          onStyle={(chosen) => choose(() => Object.assign(tab, { style: chosen }))}
+        />
+      )}
     </>
   );
 }
@@ -170,7 +189,20 @@ function Messages({ run, step }: StepProps): JSX.Element {
   );
 }
 
-function Rows({ run, step, view }: StepProps & { readonly view: View | undefined }): JSX.Element {
+function StepPlot({ run, step: { sql, result }, style, onStyle }: PlotProps): JSX.Element {
+  const { columns, rows, startMs } = result;
+  const found = useWindows({ sql, zone: run.request.zone, startMs });
+  if (found === undefined) return <Loading />;
+  return (
+    <>
+      {found.error && <Notice tone="warning">Partial windows are not marked. {sentence(found.error.message)}</Notice>}
+      <ResultPlot columns={columns} rows={rows} sql={sql} windows={found.windows} style={style} onStyle={onStyle} />
+    </>
+  );
+}
+
+function Rows(props: PlotProps & { readonly view: View | undefined }): JSX.Element {
+  const { run, step, view } = props;
   const { result, kind, plan } = step;
   const { columns, rows } = result;
   const needsPlan = view === "plan" && plan === undefined && !run.isRunning;
@@ -184,8 +216,7 @@ function Rows({ run, step, view }: StepProps & { readonly view: View | undefined
       </Empty>
     );
   if (view === "table") return <Grid columns={columns} rows={rows} />;
-  if (view === "plot")
-    return result.state === "running" ? <Loading /> : <ResultPlot columns={columns} rows={rows} sql={step.sql} />;
+  if (view === "plot") return result.state === "running" ? <Loading /> : <StepPlot {...props} />;
   if (kind === "explain") return <Plan result={result} />;
   return (
     <>
@@ -196,42 +227,6 @@ function Rows({ run, step, view }: StepProps & { readonly view: View | undefined
         </button>
         Runs the whole query again, and measures each step.
       </p>
-    </>
-  );
-}
-
-function Download({ sql, zone }: { readonly sql: string; readonly zone: string }): JSX.Element {
-  const [error, setError] = useState<CallError | undefined>(undefined);
-  const [pending, setPending] = useState<"csv" | "xlsx" | undefined>(undefined);
-  useEffect(() => {
-    if (pending === undefined) return undefined;
-    const abort = new AbortController();
-    const { signal } = abort;
-    const body = { q: sql, zone, format: pending };
-    setError(undefined);
-    call<ConsoleDownload>("download", { body, signal, ...(pending === "xlsx" && { timeoutMs: COUNT_ROWS_MS }) }).then(
-      ({ url }) => {
-        setPending(undefined);
-        Object.assign(document.createElement("a"), { href: url, download: "" }).click();
-      },
-      (thrown: unknown) => {
-        if (signal.aborted) return;
-        setPending(undefined);
-        setError(asCallError(thrown));
-      },
-    );
-    return () => abort.abort();
-  }, [pending]);
-  const title = "Runs the query again, and saves all rows";
-  return (
-    <>
-      <button type="button" class="button" title={title} onClick={() => setPending("csv")}>
-        <Icon name="download" /> Download CSV
-      </button>
-      <button type="button" class="button" title={title} onClick={() => setPending("xlsx")}>
-        <Icon name="download" /> {pending === "xlsx" ? "Counting rows…" : "Download Excel"}
-      </button>
-      {error !== undefined && <ErrorNotice error={error} />}
     </>
   );
 }

@@ -2,6 +2,7 @@
 
 import type { EditorState } from "@codemirror/state";
 import { connection } from "../api/calls.ts";
+import type { Style } from "../plot/curve.ts";
 import { readStored, writeStored } from "../ui/storage.ts";
 import { addToHistory } from "./history.tsx";
 import { withoutPasswords } from "./passwords.ts";
@@ -28,6 +29,7 @@ export interface Tab {
   state?: EditorState;
   run?: Run;
   view?: "table" | "plot" | "plan";
+  style?: Style;
 }
 
 function newTab(text: string): Tab {

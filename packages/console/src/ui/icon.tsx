@@ -22,6 +22,8 @@ const PATHS = {
   plus: "M12 5v14M5 12h14",
   edit: "M4 20l1-5L16 4l4 4L9 19zM13 7l4 4",
   table: "M4 5h16v14H4zM4 10h16M10 5v14",
+  bars: "M6 20v-7M12 20V4M18 20V9",
+  xy: "M4 4v16h16M9 15v.1M12 11v.1M15 13v.1M18 7v.1",
   screen: "M3 5h18v11H3zM8 20h8M12 16v4",
   play: "M7 4l13 8-13 8z",
   stop: "M6 6h12v12H6z",

@@ -149,6 +149,32 @@ export function Choice<Value extends string | number>({
   );
 }
 
+interface SelectProps<Value> {
+  readonly label: string;
+  readonly options: readonly (readonly [Value, string])[];
+  readonly value: Value;
+  readonly set: (value: Value) => void;
+}
+
+export function Select<Value>({ label, value, set, options }: SelectProps<Value>): JSX.Element {
+  const choose = (at: number): void => options[at] && set(options[at][0]);
+  return (
+    <label>
+      <span>{label}</span>
+      <select
+        value={options.findIndex(([each]) => each === value)}
+        onChange={({ currentTarget }) => choose(currentTarget.selectedIndex)}
+      >
+        {options.map(([, text], at) => (
+          <option key={at} value={at}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
 export function Progress({
   label,
   done,

@@ -1,10 +1,12 @@
 import { describe, expect, it } from "vitest";
 import type { Cell, Column, Row } from "../../src/api/sql.ts";
-import { type Curve, heldAt } from "../../src/plot/curve.ts";
+import { type Curve, heldAt, type Style } from "../../src/plot/curve.ts";
 import { layoutOf, scaleLanes } from "../../src/plot/lanes.ts";
 import { resultBars } from "../../src/plot/result-bars.ts";
-import { type CurveOptions, resultCurves } from "../../src/plot/result-curves.ts";
+import { type CurveOptions, completed, resultCurves } from "../../src/plot/result-curves.ts";
+import { resultXy } from "../../src/plot/result-xy.ts";
 
+const CLOCK = { zone: "UTC", precision: "ms" } as const;
 const range = { from: 1000n, to: 2000n };
 
 /** `a b:TEXT` are a DOUBLE and a TEXT column. */
@@ -16,8 +18,7 @@ function columnsOf(text: string): Column[] {
 }
 
 function curvesOf(columns: string, rows: readonly Row[], options: CurveOptions = {}): readonly Curve[] {
-  const work = resultCurves(columnsOf(`Time:TIMESTAMP ${columns}`), rows, { zone: "UTC", precision: "ms" }, options);
-  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value.curves;
+  return completed(resultCurves(columnsOf(`Time:TIMESTAMP ${columns}`), rows, CLOCK, options)).curves;
 }
 
 function curveAt(times: readonly number[], options: CurveOptions, state?: Cell): Curve {
@@ -48,8 +49,8 @@ describe("steps", () => {
   it("are drawn for a periodic series with jitter and an outage only on request", () => {
     const times = [991, 1001, 1010, 1021, 1030, 1041, 1500, 1511, 1520, 1530];
     expect(curveAt(times, { range })).toMatchObject({ isHeld: false, low: 1, breaks: new Set([5]) });
-    expect(curveAt(times, { range, lines: "steps" })).toMatchObject({ isHeld: true, low: 0, breaks: new Set() });
-    expect(curveAt([1100, 1110, 1500], { range, lines: "lines" }).isHeld).toBe(false);
+    expect(curveAt(times, { range, style: "steps" })).toMatchObject({ isHeld: true, low: 0, breaks: new Set() });
+    expect(curveAt([1100, 1110, 1500], { range, style: "lines" }).isHeld).toBe(false);
   });
 
   it.each([[[0, 99]], [[0, 1, 98, 99]], [[0, 20, 70, 99]]])("are not drawn for windows reduced to %j", (kept) => {
@@ -100,6 +101,77 @@ describe("scales", () => {
       for (const unit of ["kW", "bar"])
         expect(marks.filter(([, text]) => text.endsWith(unit)).length).toBeGreaterThan(1);
     }
+  });
+});
+
+describe("bars over time", () => {
+  const style = "bars";
+  const windows = { length: "100", isLabeledByEnd: false };
+  const spansOf = ({ xs, barWidths = [] }: Curve) =>
+    xs.map((x, at) => [-1, 1].map((side) => x + (side * (barWidths[at] ?? 0)) / 2));
+
+  it("cover their windows, also one that is longer than usual, but no missing one", () => {
+    const [curve] = curvesOf("s", table("1000 1", "1110 2", "1500 3"), { range, style, windows });
+    expect(spansOf(curve as Curve).join(" ")).toBe("0,110 110,210 500,600");
+  });
+
+  it("end at their time if that is the end of the window", () => {
+    const [curve] = curvesOf("s", table("1100 1", "1150 2"), {
+      range,
+      style,
+      windows: { ...windows, isLabeledByEnd: true },
+    });
+    expect(spansOf(curve as Curve).join(" ")).toBe("0,100 100,150");
+  });
+
+  it.each([["5000 5001"], ["-5000 -5001"], ["9000000000000000000 9000000000000000001"]])(
+    "start at zero for %s",
+    (values) => {
+      const rows = values.split(" ").map((value, at) => [String(at), value]);
+      const curves = curvesOf("s:INT64", rows, { style });
+      const options = { height: 200, fontSize: 11, isFromZero: false, format: undefined };
+      expect(layoutOf(curves, scaleLanes(curves, undefined), options).marks.map(([, text]) => text)).toContain("0");
+    },
+  );
+
+  it("share a scale however much their values differ", () => {
+    const rows = table("1 1 1000", "2 2 2000");
+    expect(
+      [undefined, style].map((each) => scaleLanes(curvesOf("a b", rows, { style: each as Style }), undefined).length),
+    ).toEqual([2, 1]);
+  });
+
+  it("say why a window is partial", () => {
+    const partial = {
+      ...windows,
+      partialStart: { rowsBefore: "1100", countedFrom: "1050" },
+      partialEnd: { rowsFrom: "1200" },
+    };
+    const [curve] = curvesOf("s", table("1000 1", "1100 2", "1200 3"), { style, windows: partial });
+    expect([0, 1, 2].map((at) => curve?.read(at)[2])).toEqual([
+      "partial window: only from 1970-01-01 00:00:01.050",
+      undefined,
+      "partial window: in progress",
+    ]);
+  });
+});
+
+describe("an XY plot", () => {
+  const xyOf = (columns: string, rows: readonly Row[]) => completed(resultXy(columnsOf(columns), rows, CLOCK, {}));
+
+  it("has a cloud for each device, and counts the rows that it cannot draw", () => {
+    const rows = [...table("1 a 9 90", "2 a 3 30", "1 b 5 50", "2 b NaN 1"), [3, "b", null, 1], [4, "b", null, null]];
+    const { curves, ...rest } = xyOf("Time:TIMESTAMP Device:TEXT wind power", rows);
+    expect(curves).toMatchObject([
+      { label: "a.power", ys: [30, 90] },
+      { label: "b.power", ys: [50] },
+    ]);
+    expect(rest).toMatchObject({ xAxis: { label: "wind", low: 3, high: 9 }, unpaired: 1, skipped: 1 });
+  });
+
+  it("names each point of a result without times", () => {
+    const [curve, other] = xyOf("Device:TEXT x y", table("b 2 20", "a 1 10")).curves;
+    expect([curve?.readX?.(0), other]).toEqual([{ title: "a", value: "1" }, undefined]);
   });
 });
 

@@ -8,6 +8,7 @@ import { changeDashboard, dashboardCommand } from "../../operator/dashboards.ts"
 import type { ConsoleCall, ConsoleRequest } from "../call.ts";
 import { parsePanel, runPanel } from "./panel.ts";
 import { resultUnits } from "./units.ts";
+import { statementWindows } from "./windows.ts";
 
 export function dashboardCalls(counts: CallCounts): readonly ConsoleCall[] {
   // Wall screens are a steady load, which the metrics of queries must show.
@@ -29,6 +30,7 @@ export function dashboardCalls(counts: CallCounts): readonly ConsoleCall[] {
     { name: "delete-dashboard", method: "POST", needs: [], answer: remove },
     { name: "panel", method: "POST", needs: [], answer: countedPanel },
     { name: "units", method: "POST", needs: [], answer: resultUnits },
+    { name: "windows", method: "POST", needs: [], answer: statementWindows },
   ];
 }
 

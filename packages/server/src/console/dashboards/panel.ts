@@ -1,8 +1,8 @@
 /* Answers `console/panel`. The browser sends the statement, so this call trusts it no more than `/sql` does. */
 
 import { checkedPanel, checkedRange } from "@ringtide/cluster";
-import { msOfTicks, RingtideError, ticksOf } from "@ringtide/common";
-import type { Panel, PanelResult } from "@ringtide/proto";
+import { msOfTicks, RingtideError } from "@ringtide/common";
+import type { DashboardRange, Panel, PanelResult } from "@ringtide/proto";
 import type { TimeRange } from "@ringtide/query";
 import type { Session, SessionService } from "@ringtide/session";
 import { changesNothing } from "@ringtide/session";
@@ -10,9 +10,11 @@ import { type ParsedStatement, parseTimestamp, type SelectStatement, type Statem
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { ConsoleRequest } from "../call.ts";
 import { lastAsRows, unitOf } from "./columns.ts";
+import { resolveRange } from "./ranges.ts";
 import { PanelReader, type Table } from "./reader.ts";
 import { forKind, lastOf, mayEndEarly, orderByTime, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
 import { readUnits } from "./units.ts";
+import { notesOnInnerWindows, resultWindows, type WindowOptions, withWholeFirstWindow } from "./windows.ts";
 
 export async function parsePanel(sessions: SessionService, session: Session, sql: string): Promise<ParsedStatement> {
   const statement = await sessions.parse(session, sql);
@@ -41,20 +43,17 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     return { ...table, before: [], units: table.columns.map(() => null), nowMs, hasOwnRange: false };
   }
 
-  const ticks = (ms: number): bigint => ticksOf(ms, precision);
-  const dashboardRange =
-    "lastMs" in period
-      ? { from: now - ticks(period.lastMs), to: now }
-      : { from: ticks(period.fromMs), to: ticks(period.toMs) - 1n };
+  const options = { precision, zone: session.zone, now };
   const ownRange = ownRangeOf(statement, now);
-  const range = ownRange ?? dashboardRange;
+  const range = ownRange ?? panelRange(statement, period, options);
   const isCurrent = range.to + 1n >= now;
   const select = adapted(statement, kind, ownRange === undefined ? range : undefined, isCurrent);
   const hasLength = range.from <= range.to;
   const plotted = kind !== "table" && !select.last && hasLength ? range : undefined;
-  const table = await reader.read(select, { plotted, takesHints: true });
+  const table = await reader.read(select, { plotted, isSampled: kind === "xy", takesHints: true });
+  const windows = resultWindows(select, options);
 
-  const notes = new Set(table.notes);
+  const notes = new Set([...table.notes, ...notesOnInnerWindows(select, options)]);
   const lookUp: LookUp = async (subject, query) => {
     try {
       return (await reader.read(query)).rows;
@@ -69,11 +68,13 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     if (!isCurrent || last.items.length === 0) return undefined;
     const [row] = await lookUp("the age of the values", { ...last, orderBy: orderByTime(direction), limit: 1 });
     if (row === undefined) return undefined;
-    const time = parseTimestamp(String(row[0]), { precision, zone: session.zone });
+    const time = parseTimestamp(String(row[0]), options);
     return { series: String(row[1]), timeMs: msOfTicks(time, precision) };
   };
   const newest = await lastPoint("desc");
-  const listsTimes = select.last ? kind !== "plot" : kind === "table" && table.columns[0]?.name === "Time";
+  const listsTimes = select.last
+    ? kind === "value" || kind === "table"
+    : kind === "table" && table.columns[0]?.name === "Time";
   const oldest = listsTimes ? undefined : await lastPoint("asc");
   const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
   const beforeQuery = withRange(last, { from: MIN_TIME, to: range.from - 1n });
@@ -84,12 +85,19 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     before: lastAsRows(before, select, table.columns),
     nowMs,
     ...(hasLength && { range: { from: String(range.from), to: String(range.to + 1n) } }),
+    ...(windows && { windows }),
     hasOwnRange: ownRange !== undefined,
     ...(newest && { newestMs: newest.timeMs }),
     ...(oldest && { oldest }),
     mayEndEarly: mayEndEarly(statement, range.to, now),
     notes: [...notes],
   };
+}
+
+/** Nobody chose the start of "Last 24 hours", so it may move. Other ranges are exact, and their partial windows are marked. */
+function panelRange(select: SelectStatement, period: DashboardRange, options: WindowOptions): TimeRange {
+  const range = resolveRange(period, options.now, options);
+  return "lastMs" in period ? withWholeFirstWindow(select, range, options) : range;
 }
 
 /** Runs a query for details. If it fails, the panel gets a note and keeps its rows. */

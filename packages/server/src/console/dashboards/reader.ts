@@ -11,6 +11,7 @@ import { formatOf } from "../../sql-route/formats.ts";
 import { fallbackNotes, shapeOf } from "../../sql-route/response.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { Downsampler, MAX_PLOT_ROWS, MAX_RESULT_BYTES } from "./downsample.ts";
+import { RowSampler } from "./row-sampler.ts";
 
 const TIMEOUT_MS = 20_000;
 export const MAX_ROWS = 1000;
@@ -22,6 +23,8 @@ export type Table = Pick<PanelResult, "columns" | "rows" | "isReduced" | "isTrun
 interface ReadOptions {
   /** A long result with times is downsampled over this range before it is truncated. */
   readonly plotted?: TimeRange | undefined;
+  /** A long result is reduced to a sample of its rows instead. */
+  readonly isSampled?: boolean;
   /** Only for the panel's own statement, because hints quote its text. */
   readonly takesHints?: boolean;
 }
@@ -45,7 +48,8 @@ export class PanelReader {
     this.#pacer = new Pacer(clock);
   }
 
-  async read(statement: Statement, { plotted, takesHints = false }: ReadOptions = {}): Promise<Table> {
+  async read(statement: Statement, options: ReadOptions = {}): Promise<Table> {
+    const { plotted, isSampled = false, takesHints = false } = options;
     const { serving, signal } = this.#request;
     const result = await serving.sessions.perform(this.#session, statement, {
       sql: this.#sql,
@@ -59,22 +63,18 @@ export class PanelReader {
     });
     assert(result.kind === "rows", "a statement that only reads returns rows");
     const { hasTime, columns: all } = shapeOf(result);
-    const isPlot = plotted !== undefined && hasTime && statement.kind === "select";
+    const isPlot = plotted !== undefined && (hasTime || isSampled) && statement.kind === "select";
     const columns = all.slice(0, isPlot ? MAX_PLOT_COLUMNS : MAX_COLUMNS);
-    const sampler = isPlot
-      ? new Downsampler(plotted.to - plotted.from + 1n, keyColumnsOf(statement, columns))
-      : undefined;
+    const batches = this.#batches(result.rows, columns.length);
+    let reduction: Reduction | undefined;
+    if (isPlot && isSampled) reduction = await sample(batches);
+    else if (isPlot) reduction = await downsample(batches, plotted, keyColumnsOf(statement, columns));
     const style = { zone: this.#session.zone, precision: serving.cluster.record.precision, forSpreadsheets: false };
     const format = formatOf({ columns, hasTime }, { ...style, format: "json", timeFormat: "iso" });
     const rows: Table["rows"][number][] = [];
     let characters = 0;
-    let lacksRows = false;
-    let batches: AsyncIterable<ColumnBatch> | Iterable<ColumnBatch> = this.#batches(result.rows, columns.length);
-    if (sampler !== undefined) {
-      lacksRows = !(await sampler.addAll(batches));
-      batches = sampler.batches;
-    }
-    for await (const batch of batches) {
+    let lacksRows = reduction?.lacksRows === true;
+    for await (const batch of reduction?.batches ?? batches) {
       let row = 0;
       for (; row < batch.rows && rows.length < (isPlot ? MAX_PLOT_ROWS : MAX_ROWS); row++) {
         if (this.#pacer.isDue) await this.#pacer.pace();
@@ -92,10 +92,11 @@ export class PanelReader {
     if (columns.length < all.length) limits.push(`${columns.length} of ${counted(all.length, "column")}`);
     const notes =
       limits.length > 0 ? [`the result is too large: only its first ${limits.join(" and ")} are shown`] : [];
+    if (reduction?.note !== undefined) notes.push(reduction.note);
     return {
       columns: hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...columns] : columns,
       rows,
-      isReduced: sampler?.isReduced === true,
+      isReduced: reduction?.isReduced === true,
       isTruncated: limits.length > 0,
       notes: [...notes, ...fallbackNotes(result), ...(result.rows.notes ?? []), ...(result.rows.finalNotes?.() ?? [])],
     };
@@ -118,6 +119,29 @@ export class PanelReader {
     const advice = "choose a shorter time range, or aggregate with GROUP BY time()";
     throw new RingtideError("QUERY_TIMEOUT", `the panel took longer than ${timeoutMs / 1000} s: ${advice}`);
   }
+}
+
+/** The rows that remain of a plot's result. */
+interface Reduction {
+  readonly batches: readonly ColumnBatch[];
+  readonly isReduced: boolean;
+  /** True if the end of the result was not read. */
+  readonly lacksRows: boolean;
+  readonly note?: string;
+}
+
+async function downsample(batches: AsyncIterable<ColumnBatch>, range: TimeRange, keys: number): Promise<Reduction> {
+  const sampler = new Downsampler(range.to - range.from + 1n, keys);
+  const isComplete = await sampler.addAll(batches);
+  return { batches: sampler.batches, isReduced: sampler.isReduced, lacksRows: !isComplete };
+}
+
+async function sample(batches: AsyncIterable<ColumnBatch>): Promise<Reduction> {
+  const sampler = new RowSampler();
+  await sampler.addAll(batches);
+  const { isReduced, keptRows, seenRows } = sampler;
+  const note = `the plot has a random sample of ${counted(keptRows, "row")} out of ${seenRows.toLocaleString("en-US")}, and may lack outliers`;
+  return { batches: sampler.batches, isReduced, lacksRows: false, ...(isReduced && { note }) };
 }
 
 /** Counts the leading columns that tell the lines of a plot apart. */

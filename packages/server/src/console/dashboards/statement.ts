@@ -1,7 +1,7 @@
 /* Adapts the syntax tree of a SELECT to its panel, and to the dashboard's time range. */
 
 import type { Panel } from "@ringtide/proto";
-import { predicateOf, splitByTime, type TimeRange, withinRange } from "@ringtide/query";
+import { earlier, later, predicateOf, splitByTime, type TimeRange, withinRange } from "@ringtide/query";
 import {
   callsIn,
   type Expression,
@@ -31,6 +31,17 @@ export function ownRangeOf({ groupBy, where, subquery }: SelectStatement, now: b
   const { from, to } = boundsOf(where, now);
   if (from === MIN_TIME) return subquery && ownRangeOf(subquery.select, now);
   return { from, to: to === MAX_TIME ? now : to };
+}
+
+/** Returns the times that all bounds of the statement and its subqueries admit. */
+export function readRangeOf({ groupBy, where, subquery }: SelectStatement, now: bigint): TimeRange {
+  const ranges = [boundsOf(where, now)];
+  if (subquery !== undefined) ranges.push(readRangeOf(subquery.select, now));
+  if (groupBy !== undefined) {
+    const shift = groupBy.bounds === "(]" ? 1n : 0n;
+    ranges.push({ from: fixTime(groupBy.start, now) + shift, to: fixTime(groupBy.end, now) + shift - 1n });
+  }
+  return { from: ranges.map(({ from }) => from).reduce(later), to: ranges.map(({ to }) => to).reduce(earlier) };
 }
 
 /** The range goes into the innermost query, because an outer condition would not reduce what is read. */
