@@ -19,6 +19,7 @@ const TYPES: Readonly<Record<string, string>> = {
   "shared.js": "text/javascript",
   "alerts.js": "text/javascript",
   "dashboards.js": "text/javascript",
+  "explorer.js": "text/javascript",
   "sql.js": "text/javascript",
   "app.css": "text/css",
   "icon.svg": "image/svg+xml",
