@@ -66,12 +66,47 @@ it.each([
   [["01/02/2026"], "the day or the month"],
   [["1,234"], "thousands separator"],
   [["1.5", "broken"], 'line 3 has "broken"'],
+  [["9", "10", "-"], 'alphabetical: line 4 has "-"'],
+  [["-", "9.5", "10"], 'alphabetical: line 2 has "-"'],
+  [["9", "5 bar", "10"], 'alphabetical: line 3 has "5 bar"'],
+  [["5 bar", "12 bar"], 'alphabetical: line 2 has "5 bar"'],
+  [["21.5°C", "9°C"], 'alphabetical: line 2 has "21.5°C"'],
+  [["?", "2026-01-20"], 'alphabetical: line 2 has "?"'],
   [["2026-01-01 10:00Z", "2026-01-01 10:00"], "line 3"],
 ])("says why %j is text", async (texts, reason) => {
   const notices: string[] = [];
   expect(await read(column(texts), notices)).toEqual([["v", "text", ...texts]]);
   expect(notices).toEqual([expect.stringContaining(reason)]);
 });
+
+it("has no notice for names and codes", async () => {
+  const notices: string[] = [];
+  await read("pump,code,address\np1,007,1 Main Street\np2,008,22 Mill Lane\n", notices);
+  expect(notices).toEqual([]);
+});
+
+it.each([
+  [",,,kW,", 1],
+  ["-,-,-,[kW],yyyy-mm-dd", 1],
+  ["(text),,,1/min,\n,,,Avg,", 2],
+])("skips the units %j, and says so", async (units, count) => {
+  const notices: string[] = [];
+  const data = "p1,Acme,,9.5,1970-01-02\np2,Borg,,10,1970-01-20\n";
+  const header = "pump,maker,note,power,since\n";
+  expect(await read(`${header}${units}\n${data}`, notices)).toEqual(await read(header + data));
+  expect(notices).toEqual(
+    [2, 3].slice(0, count).map((line) => `a.csv: line ${line} is a row of units, and is skipped`),
+  );
+});
+
+it.each(["p0,unknown", ",5 bar", "-,-", "pump,kW"])(
+  "keeps the row %j, which may be data, with a notice",
+  async (row) => {
+    const notices: string[] = [];
+    expect((await read(`name,power\n${row}\np1,9\n`, notices))[1]).toEqual(["power", "text", row.split(",")[1], "9"]);
+    expect(notices).toEqual([expect.stringContaining('"power" is text, so min, max')]);
+  },
+);
 
 it("gives each column a valid name of its own", async () => {
   const names = (await read(`,a,A,a,xmin,${"é".repeat(40)}`)).map(([name]) => name);

@@ -13,6 +13,8 @@ export interface ValueFormat {
 
 /** Codes such as 007, phone numbers and IP addresses. */
 const CODE = /^(?:[+-]?0\d|\+\d{7,}$|\d+(?:\.\d+){3}$)/;
+/** A number with a unit, such as `5 bar` or `21.5°C`. */
+const QUANTITY = /^[+\u2212-]?[\d.,]*\d\s?[\p{L}%°‰€$£]\S{0,9}$/u;
 const BOOLEANS: Readonly<Record<string, number>> = { FALSE: 0, TRUE: 1 };
 
 /** In order of preference. Two formats of one type may read a text differently. */
@@ -53,16 +55,26 @@ function parseTime(text: string, type: ColumnType, order: "dmy" | "mdy"): number
   return BigInt(ms) * 1000n + BigInt(fraction.slice(0, 6).padEnd(6, "0"));
 }
 
+/** Whether a column of such values would not be text. */
+export function isTyped(text: string): boolean {
+  return FORMATS.some(({ parse }) => parse(text) !== undefined);
+}
+
 export class TypeInference {
   /** The formats that fit all values. Undefined before the first value. */
   #formats: readonly ValueFormat[] | undefined;
   /** The first value that the two formats of a type read differently. */
   readonly #ambiguous = new Map<ColumnType, string>();
-  #whyText: string | undefined;
+  /** The first value that left no format. */
+  #misfit: string | undefined;
+  /** Whether a user would expect some of the values to be compared as numbers or times. */
+  #hasOrderedValues = false;
 
   add(text: string, line: number): void {
-    if (this.#formats?.length === 0 || isMissing(text)) return;
-    const typeSoFar = this.#formats?.[0]?.type;
+    if (isMissing(text)) return;
+    this.#hasOrderedValues ||= /^[+\u2212.-]?\d/.test(text) && (QUANTITY.test(text) || isTyped(text));
+    if (this.#formats?.length === 0) return;
+    this.#hasOrderedValues ||= this.#formats !== undefined;
     let previous: number | bigint | undefined;
     this.#formats = (this.#formats ?? FORMATS).filter(({ type, parse }, at, formats) => {
       const value = parse(text);
@@ -71,16 +83,14 @@ export class TypeInference {
       previous = value;
       return value !== undefined;
     });
-    // Identifiers often mix integers with other text, so that needs no explanation.
-    if (this.#formats.length === 0 && typeSoFar !== undefined && typeSoFar !== "int8")
-      this.#whyText = `line ${line} has "${text.slice(0, 40)}"`;
+    if (this.#formats.length === 0) this.#misfit = `line ${line} has "${text.slice(0, 40)}"`;
   }
 
   /** Without a format, the column is text. */
   result(separator: string): { readonly format?: ValueFormat | undefined; readonly whyText?: string | undefined } {
     const [first, second] = this.#formats ?? [];
     const ambiguous = first !== undefined && first.type === second?.type ? this.#ambiguous.get(first.type) : undefined;
-    if (ambiguous === undefined) return { format: first, whyText: this.#whyText };
+    if (ambiguous === undefined) return { format: first, whyText: this.#hasOrderedValues ? this.#misfit : undefined };
     if (first?.type !== "float8") return { whyText: `"${ambiguous}" may begin with the day or the month: use to_date` };
     // Spreadsheets separate fields by semicolons where the decimal separator is a comma.
     if (ambiguous.includes(separator === ";" ? "," : ".")) return { format: separator === ";" ? second : first };

@@ -85,11 +85,15 @@ export class FileTables {
     if (!fits) return new SqlError(SqlState.limitExceeded, `${fileName}: the files of --files exceed 64 MiB in all`);
     const path = join(this.#directory as string, fileName);
     try {
-      const { columns, batches, notices } = await readCsvTable(path, AbortSignal.timeout(READ_TIMEOUT_MS));
+      const { columns, batches, notices, columnNotices } = await readCsvTable(
+        path,
+        AbortSignal.timeout(READ_TIMEOUT_MS),
+      );
       return {
         table: { schema: "files", name: tableName, kind: "file", columns },
         async *read(scan, _signal, notice) {
-          for (const text of notices) notice(`${fileName}: ${text}`);
+          for (const text of [...notices, ...scan.columns.flatMap((at) => columnNotices[at] ?? [])])
+            notice(`${fileName}: ${text}`);
           for (const { rows, vectors } of batches)
             yield { rows, vectors: scan.columns.map((at) => vectors[at] as Vector) };
         },
