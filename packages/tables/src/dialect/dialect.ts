@@ -2,6 +2,7 @@ import type { DuckDBConnection } from "@duckdb/node-api";
 import { tokenize } from "../base/tokens.ts";
 import type { Select } from "../syntax/tree.ts";
 import { find, type Scope } from "./names.ts";
+import { registerNumberFormatter } from "./number-formats.ts";
 import { UNKNOWN, visitQuery } from "./queries.ts";
 import { MACROS } from "./rewrites.ts";
 
@@ -13,6 +14,7 @@ const CLOCK = { current_date: "date", current_timestamp: "timestamptz", localtim
 
 /** Call once for a database, before its settings are locked. */
 export async function installDialect(connection: DuckDBConnection): Promise<void> {
+  registerNumberFormatter(connection);
   // The disabled optimizer takes `time + '1 day'` and `time + '24 hours'` for the same expression.
   await connection.run(`CREATE SCHEMA pg; ${MACROS.map((macro) => `CREATE MACRO pg.${macro};`).join("")}
     SET GLOBAL integer_division = true; SET GLOBAL default_null_order = 'postgres';

@@ -21,8 +21,12 @@ export function arrayOf(text: string): Expression {
 }
 
 /** PostgreSQL reads an abbreviation as a fixed offset, and counts offsets westward. DuckDB does neither. */
+export function isAmbiguousZone(zone = ""): boolean {
+  return ABBREVIATION_OR_OFFSET.test(zone);
+}
+
 export function checkZone(zone = ""): void {
-  if (ABBREVIATION_OR_OFFSET.test(zone)) refuse(`the time zone "${zone}"`, "Use a name such as Europe/Berlin.");
+  if (isAmbiguousZone(zone)) refuse(`the time zone "${zone}"`, "Use a name such as Europe/Berlin.");
 }
 
 /** Prepares an operand that DuckDB is about to convert to `type`. Only string constants change. */

@@ -2,6 +2,7 @@
 import { argumentsOf, call, constant, type Expression } from "../syntax/tree.ts";
 import { CAST_MACROS, rewriteCast, rewriteType } from "./casts.ts";
 import { compared, rewriteAny, rewriteComparison } from "./comparisons.ts";
+import { NUMBER_FORMAT_RULES } from "./number-formats.ts";
 import { NUMBER_MACROS, NUMBER_RULES } from "./numbers.ts";
 import { PATTERN_RULES } from "./patterns.ts";
 import { byName, type CallSite, type Context, mapArguments, type Operands, refuse } from "./rules.ts";
@@ -17,7 +18,7 @@ import { typeOf } from "./types.ts";
 export const MACROS: string[] = [NUMBER_MACROS, CAST_MACROS, TIME_MACROS, FORMAT_MACROS, TEXT_MACROS].flat();
 
 const MACRO_NAMES = new Set(MACROS.map((definition) => definition.split("(")[0]));
-const RULES = [TIME_RULES, FORMAT_RULES, NUMBER_RULES, PATTERN_RULES, TEXT_RULES];
+const RULES = [TIME_RULES, NUMBER_FORMAT_RULES, FORMAT_RULES, NUMBER_RULES, PATTERN_RULES, TEXT_RULES];
 const SYNONYMS = byName({ substr: "substring", btrim: "trim", every: "bool_and", pow: "power" });
 
 /** DuckDB has these functions and operators, but with other results. The values are hints. */

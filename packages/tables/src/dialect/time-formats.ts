@@ -23,7 +23,7 @@ const PATTERNS = [...CODES.keys()].sort((a, b) => b.length - a.length).join("|")
 const FORMAT_PART = new RegExp(`"([^"]*)"|(FM)?(SSSS|IDDD|${PATTERNS}|[a-z\\\\]+)|[%{}]`, "gi");
 
 function formatTime({ operands: [time, format] }: CallSite): Expression {
-  if (/^(int|float|numeric|time$)/.test(typeOf(time))) refuse("to_char of anything but a date or timestamp");
+  if (typeOf(time) === "time") refuse("to_char of a time of day");
   return macro("_to_char", cast(time, "TIMESTAMP"), translate(format, "a format", outputFormat));
 }
 

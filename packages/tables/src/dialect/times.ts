@@ -1,6 +1,6 @@
 /* Arithmetic, fields and buckets of times and intervals. */
-import { call, cast, type Expression } from "../syntax/tree.ts";
-import { checkZone, readAs } from "./literals.ts";
+import { call, cast, type Expression, NULL } from "../syntax/tree.ts";
+import { checkZone, isAmbiguousZone, readAs } from "./literals.ts";
 import { byName, type CallSite, macro, mapArguments, type Rules, redirect, refuse, textOf } from "./rules.ts";
 import { typeOf } from "./types.ts";
 
@@ -18,6 +18,13 @@ export const TIME_MACROS: readonly string[] = [
   "_bin(step, t, origin) AS t - to_microseconds(((epoch_us(t) - epoch_us(origin)) % step + step) % step)",
   `date_bin(step, t, origin) AS pg._bin(if(date_trunc('month', step::INTERVAL) = '0s' AND step::INTERVAL > '0s',
     epoch_us(step::INTERVAL), error('date_bin needs a positive interval without months or years')), t, origin)`,
+  // DuckDB counts buckets below a day from the zone's winter time. Here, their boundaries are local times all year.
+  // A boundary that occurs twice means its second occurrence, unless the time precedes that.
+  `_bucket_start(t, z, local, start) AS if(timezone(z, start) <= t, timezone(z, start),
+    make_timestamptz(epoch_us(t) - epoch_us(local) + epoch_us(start)))`,
+  `_bucket_in_zone(width, t, z, origin := NULL, shift := NULL) AS pg._bucket_start(t, z, timezone(z, t),
+    time_bucket(width::INTERVAL, timezone(z, t) - coalesce(shift::INTERVAL, '0s'), coalesce(timezone(z, origin::TIMESTAMPTZ),
+      TIMESTAMP '2000-01-03')) + coalesce(shift::INTERVAL, '0s'))`,
   // DuckDB's fields are integers.
   "date_part(unit, t) AS date_part(unit, t)::DOUBLE",
   "_seconds(unit, t) AS microsecond(t) / if(unit ILIKE 'm%', 1e3, 1e6)",
@@ -38,10 +45,13 @@ export const TIME_RULES: Rules = byName({
   date_part: keepFraction,
   date_trunc: truncate,
   date_bin: bin,
+  time_bucket: bucketInZone,
+  "first last first_value last_value": valueAtExtremeTime,
   timezone: atTimeZone,
   generate_series: generateSeries,
 });
 
+const BUCKET_ARGUMENTS = ["bucket_width", "ts", "timezone", "origin", "offset"];
 const UNIT_WITH_FRACTION = /^(s|ms|millis)/i;
 const UNIT_BELOW_DAY = /^(h|s|mi|ms|us|m$)/i;
 const CENTURY_OR_MILLENNIUM = /^(c|mil(?!lis))/i;
@@ -83,6 +93,28 @@ function truncate(site: CallSite): Expression {
 
 function bin({ node, type }: CallSite): Expression {
   return mapArguments(node, (item, index) => (index > 0 && type.startsWith("time") ? coerced(item, type) : item));
+}
+
+/** TimescaleDB's `time_bucket(width, time, timezone, origin, "offset")`. DuckDB's forms without a zone agree with it. */
+function bucketInZone({ node, notices }: CallSite): Expression | undefined {
+  const names = node.arguments.map(({ name }, index) => name.toLowerCase() || BUCKET_ARGUMENTS[index]);
+  const [width, time, zone, origin, offset] = BUCKET_ARGUMENTS.map(
+    (name) => node.arguments[names.indexOf(name)]?.expression,
+  );
+  if (!width || !time || !zone || !["text", ""].includes(typeOf(zone))) return undefined;
+  if (names.some((name, index) => !BUCKET_ARGUMENTS.includes(name ?? "") || names.indexOf(name) < index))
+    refuse("this form of time_bucket", `Its arguments are ${BUCKET_ARGUMENTS.join(", ")}.`);
+  if (isAmbiguousZone(textOf(zone)))
+    notices.add(`PostgreSQL may read the time zone "${textOf(zone)}" differently. Use a name such as Europe/Berlin.`);
+  const operands = [width, coerced(time, "timestamptz"), zone];
+  if (origin || offset) operands.push(readAs(origin ?? NULL, "timestamptz"), offset ?? NULL);
+  return redirect({ ...node, arguments: call("time_bucket", ...operands).arguments }, "pg", "_bucket_in_zone");
+}
+
+/** TimescaleDB's `first(value, time)` and `last(value, time)`, which return a NULL value like any other. */
+function valueAtExtremeTime({ node, name, operands }: CallSite): Expression | undefined {
+  // With OVER, the parser renames them to first_value and last_value.
+  return operands.length === 2 ? redirect(node, name.startsWith("first") ? "arg_min_null" : "arg_max_null") : undefined;
 }
 
 function atTimeZone({ node, operands: [zone] }: CallSite): Expression {

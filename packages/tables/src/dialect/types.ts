@@ -44,6 +44,7 @@ const RESULTS = byName<string | ((types: [string, ...string[]], operands: Expres
   "to_date make_date": "date",
   make_timestamp: "timestamp",
   "age make_interval to_years to_months to_weeks to_days to_hours to_minutes to_seconds to_milliseconds": "interval",
+  "to_microseconds to_quarters to_decades to_centuries to_millennia": "interval",
   "~~ !~~ ~~* !~~* bool_and bool_or every regexp_matches starts_with": "bool",
   "string_to_array regexp_split_to_array array_append array_prepend array_cat": "[]",
   "min max abs @ nullif mode quantile_disc first last arg_min arg_max": ([type]) => type,

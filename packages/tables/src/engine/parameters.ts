@@ -1,6 +1,6 @@
 /* Parameters become constants in the syntax tree, so that the dialect and pushdown need no cases for them. */
 import { SqlError, SqlState } from "../base/errors.ts";
-import { argumentsOf, call, cast, constant, type Expression, type Select, walk } from "../syntax/tree.ts";
+import { argumentsOf, call, cast, constant, type Expression, NULL, type Select, walk } from "../syntax/tree.ts";
 import type { ParameterValue } from "../values/parameters.ts";
 import { TYPES, typeFromOid, type ValueType } from "../values/types.ts";
 
@@ -11,7 +11,6 @@ type Probe = (select: Select) => Promise<Types | undefined>;
 const UNKNOWN_OID = 705;
 const MAX_PARAMETERS = 65_535;
 const GUESSES = [TYPES.text, TYPES.float8, TYPES.int4, TYPES.interval, TYPES.timestamptz];
-const NULL = { ...constant(""), literal: { kind: "NULL_LITERAL", text: "" } } as Expression;
 
 export async function parameterTypes(select: Select, oids: readonly number[], probe: Probe): Promise<ValueType[]> {
   const types: Types = oids.map((oid, index) => {

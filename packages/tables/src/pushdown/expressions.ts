@@ -13,7 +13,9 @@ const STABLE_FUNCTIONS = new Set(
   to_milliseconds abs floor ceil ceiling round trunc mod power greatest least nullif lower upper initcap length concat
   concat_ws left right substr substring trim ltrim rtrim btrim lpad rpad replace split_part position strpos starts_with
   contains like_escape ilike_escape not_like_escape not_ilike_escape regexp_matches regexp_full_match regexp_replace
-  regexp_extract list_value row printf round_even _to_char _match _float_text _numeric_text _elapsed`.split(/\s+/),
+  regexp_extract list_value row printf round_even _to_char _format_number _match _float_text _numeric_text _elapsed`.split(
+    /\s+/,
+  ),
 );
 const FUNCTION_SCHEMAS = new Set(["main", "pg", "pg_catalog"]);
 const ROW_CLASSES = new Set(["COLLATE", "LAMBDA", "PARAMETER", "POSITIONAL_REFERENCE", "STAR", "SUBQUERY", "WINDOW"]);

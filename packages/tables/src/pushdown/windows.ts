@@ -65,7 +65,7 @@ export class WindowChoice {
 
   async #bucket(expression: Expression): Promise<Constraint[]> {
     if (expression.class === "CAST" && castType(expression) === "date") return this.#local(expression.child, DAY_US);
-    const [first, second, third] = expression.class === "FUNCTION" ? argumentsOf(expression) : [];
+    const [first, second, third, fourth] = expression.class === "FUNCTION" ? argumentsOf(expression) : [];
     const name = functionName(expression);
     if (first && name === "floor") return this.#floor(first);
     if (first && name === "date") return this.#local(first, DAY_US);
@@ -82,7 +82,7 @@ export class WindowChoice {
     if (!widthUs) return NO_WINDOW;
     const local = await this.#local(second, widthUs);
     if (!third) return local;
-    if (name === "time_bucket") return widthUs % DAY_US ? NO_WINDOW : [await this.#constants.text(third), ...local];
+    if (name === "time_bucket") return fourth ? NO_WINDOW : [await this.#constants.text(third), ...local];
     const originUs = await this.#constants.timeUs(third);
     if (this.#isTime(second)) return [widthUs, originUs];
     return [originUs, await this.#constants.microseconds(third, "TIMESTAMP"), ...local];

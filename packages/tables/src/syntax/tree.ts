@@ -114,6 +114,8 @@ export function constant(value: string | number | bigint): Expression {
   return { class: "CONSTANT", type: "VALUE_CONSTANT", alias: "", literal: { kind, text: String(value) } };
 }
 
+export const NULL = { ...constant(""), literal: { kind: "NULL_LITERAL", text: "" } } as Expression;
+
 export function column(...names: string[]): Expression {
   return { class: "COLUMN_REF", type: "COLUMN_REF", alias: "", column_names: names };
 }

@@ -45,7 +45,46 @@ describe("DuckDB's own syntax stays available", () => {
   });
 });
 
+describe("TimescaleDB's functions", () => {
+  it.each([
+    ["'6 hours', t, 'Europe/Paris'", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t, 'Europe/Paris'", "2024-01-01 12:30+01", "2024-01-01 12:00:00+01"],
+    ["'6 hours', t, 'Europe/Paris'", "2024-03-31 06:00+02", "2024-03-31 06:00:00+02"],
+    ["'6 hours', t, 'Europe/Paris'", "2024-10-27 05:59+01", "2024-10-27 00:00:00+02"],
+    ["'2 hours', t, 'Europe/Paris'", "2024-03-31 03:30+02", "2024-03-31 03:00:00+02"],
+    ["'15 minutes', t, 'Europe/Paris'", "2024-10-27 02:20+02", "2024-10-27 02:15:00+02"],
+    ["'15 minutes', t, 'Europe/Paris'", "2024-10-27 02:20+01", "2024-10-27 02:15:00+01"],
+    ["'24 hours', t, 'America/New_York'", "2024-07-01 12:30+02", "2024-07-01 06:00:00+02"],
+    ["'1 week', t, 'Europe/Paris'", "2024-07-07 23:30+02", "2024-07-01 00:00:00+02"],
+    ["'3 months', t, timezone => 'Europe/Paris'", "2024-07-01 00:30+02", "2024-07-01 00:00:00+02"],
+    [`'8 hours', t, 'Europe/Paris', "offset" => '6 hours'`, "2024-07-01 13:00+02", "2024-07-01 06:00:00+02"],
+    ["'1 week', t, 'Europe/Paris', '2024-01-07 00:00+01'", "2024-07-01 13:00+02", "2024-06-30 00:00:00+02"],
+    ["'6 hours', t", "2024-07-01 12:30+02", "2024-07-01 08:00:00+02"],
+    ["'6 hours', t, interval '1 hour'", "2024-07-01 12:30+02", "2024-07-01 09:00:00+02"],
+  ])("time_bucket(%s) of %s is %s", async (operands, time, start) => {
+    const sql = `SELECT time_bucket(${operands}) FROM (SELECT timestamptz '${time}' AS t FROM assets LIMIT 1) q`;
+    expect((await run(sql, { tables })).rows).toEqual([[start]]);
+  });
+
+  it("time_bucket takes its width and zone as parameters", async () => {
+    const sql = "SELECT time_bucket($1, time, $2) FROM readings WHERE id = 2";
+    const { rows } = await run(sql, { tables, values: ["3 hours", "Europe/Paris"] });
+    expect(rows).toEqual([["2024-03-31 03:00:00+02"]]);
+  });
+
+  it.each([
+    ["SELECT first(flow, time), last(flow, time) FROM readings", { first: "48.65457", last: null }],
+    ["SELECT last(n, ts), first(n, ts) FILTER (WHERE n > 0) FROM readings", { last: "2", first: "25" }],
+    ["SELECT last(n, time) OVER (PARTITION BY pump) FROM readings ORDER BY id LIMIT 1", { last: "-7" }],
+    ["SELECT last(n ORDER BY id DESC) FROM readings", { last: "7" }],
+  ])("%s", async (sql, row) => {
+    const { columns, rows } = await run(sql, { tables });
+    expect([columns?.map(({ name }) => name), ...rows]).toEqual([Object.keys(row), Object.values(row)]);
+  });
+});
+
 it.each([
+  ["time_bucket('1 day', time, 'CET')", "Use a name such as"],
   ["flow * 1e308", "overflow"],
   ["sum(temp), sum(-temp)", "sum of real"],
   ["(n / 2.0)::text", "no trailing zeros"],
