@@ -213,12 +213,7 @@ test("writes, settings without effect, and statements beyond the limits are refu
       "COPY t FROM STDIN",
       "EXPLAIN (ANALYZE) UPDATE t SET a = 1",
     ],
-    "0A000": [
-      "ATTACH 'x'",
-      "COPY (TABLE t) TO 'x'",
-      "FETCH PRIOR FROM c",
-      "SELECT set_config('TimeZone', z, false) FROM t",
-    ],
+    "0A000": ["ATTACH 'x'", "COPY (TABLE t) TO 'x'", "FETCH PRIOR FROM c", "SET TRANSACTION SNAPSHOT '1'"],
     "22023": [
       "SET DateStyle = German",
       "SET TIME ZONE '+05:30'",
@@ -228,6 +223,7 @@ test("writes, settings without effect, and statements beyond the limits are refu
     ],
     "54000": [
       "SELECT huge FROM small",
+      Array.from({ length: 5 }, (_, index) => `SET custom.s${index} = '${"x".repeat(4000)}'`).join(";"),
       `BEGIN; SAVEPOINT ${"s".repeat(1000)}`,
       `BEGIN; ${"SAVEPOINT s;".repeat(1001)}`,
       Array.from({ length: 65 }, (_, index) => `DECLARE c${index} CURSOR WITH HOLD FOR TABLE small`).join(";"),

@@ -1,11 +1,15 @@
 /* The interface between a connection and the engines. Engines keep no state of a connection between statements. */
 
+/** The settings that a connection has set, by their names in PostgreSQL's spelling. The others have their defaults. */
+export type SettingValues = Readonly<Record<string, string>>;
+
 /** The settings of a connection that affect a statement. */
 export interface Settings {
   readonly timeZone: string;
   /** Undefined for the default: `public`, then all other schemas. */
   readonly searchPath: readonly string[] | undefined;
   readonly pushdown: boolean;
+  readonly values: SettingValues;
 }
 
 /** One query, or the EXPLAIN of one. */
@@ -46,7 +50,16 @@ export interface Description {
 export type ResultPart =
   | { readonly kind: "columns"; readonly columns: readonly ResultColumn[] }
   | { readonly kind: "rows"; readonly bytes: Buffer }
-  | { readonly kind: "notice"; readonly text: string };
+  | { readonly kind: "notice"; readonly text: string }
+  | SettingChange;
+
+/** A call of `set_config` in a statement on the catalog. Without a value, it resets the setting. */
+export interface SettingChange {
+  readonly kind: "setting";
+  readonly name: string;
+  readonly value: string | undefined;
+  readonly isLocal: boolean;
+}
 
 /** Runs the statements of one user. They fail with a `SqlError`, or with the reason of their signal. */
 export interface Login {

@@ -4,6 +4,7 @@ import { SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
 import { quoteName, quoteText } from "../base/tokens.ts";
+import { applySettings, SETTINGS_SETUP } from "./settings.ts";
 
 const BUILT_IN_SCHEMAS = ["public", "pg_catalog", "pg_toast", "information_schema"];
 const SYSTEM_COLUMNS = ["tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"];
@@ -15,7 +16,7 @@ const OID_STEP = 4;
 
 /**
  * The planner evaluates an immutable function, so the policy raises its error although the table is empty. Without
- * set_config and PL/pgSQL, a query cannot change back to the superuser. The other revoked functions have effects
+ * the built-in set_config and PL/pgSQL, a query cannot change back to the superuser. The other revoked functions have effects
  * that outlast a rollback.
  */
 const SETUP = `
@@ -25,7 +26,7 @@ const SETUP = `
     RAISE 'a statement on the catalog cannot read the rows of a table' USING ERRCODE = '${SqlState.featureNotSupported}';
   END $$;
   UPDATE pg_proc SET proacl = '{postgres=X/postgres}'
-    WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$)';
+    WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$|pg_export_snapshot$)';
   REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
   ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC;
   SELECT binary_upgrade_set_next_pg_authid_oid(${FIRST_OID - 1});
@@ -60,7 +61,7 @@ export class CatalogDatabase {
   async setUp(): Promise<void> {
     // Updating the catalog also permits the names that CREATE ROLE reserves.
     const user = quoteText(this.#user);
-    await this.#postgres.exec(`${SETUP}
+    await this.#postgres.exec(`${SETUP}${SETTINGS_SETUP}
       UPDATE pg_authid SET rolname = 'ringtide' WHERE oid = ${OWNER_OID};
       UPDATE pg_authid SET rolname = rolname || '_system' WHERE rolname = ${user};
       UPDATE pg_authid SET rolname = ${user} WHERE oid = ${FIRST_OID - 1}`);
@@ -89,8 +90,7 @@ export class CatalogDatabase {
     const searchPath = settings.searchPath ?? ["public", ...this.#schemas];
     try {
       await this.#postgres.exec(`BEGIN READ ONLY;
-        SET LOCAL TimeZone = ${quoteText(settings.timeZone)};
-        SELECT set_config('search_path', ${quoteText(searchPath.map(quoteName).join(", "))}, true);
+        ${applySettings(settings.values, searchPath.map(quoteName).join(", "))};
         SET LOCAL SESSION AUTHORIZATION ${quoteName(this.#user)}`);
       await this.#postgres.execProtocolRawStream(messages, { onRawData });
     } finally {

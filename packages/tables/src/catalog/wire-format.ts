@@ -5,6 +5,7 @@ import type { BoundStatement, Format, ResultColumn, ResultPart } from "../base/e
 import { tokenize } from "../base/tokens.ts";
 import type { EngineOutcome, EngineRequest } from "../engine/messages.ts";
 import { formatCode, int16, message, messageEnd, valueFields } from "../protocol/messages.ts";
+import { parseSettingChange, SETTING_CHANGED } from "./settings.ts";
 
 /** Clients expect the catalog of the version that the gateway reports, which is older than PGlite's. */
 const RENAMED_COLUMNS = new Map([
@@ -72,8 +73,10 @@ export class ResponseDecoder {
   #handle(response: messages.BackendMessage): void {
     if (response instanceof messages.ParameterDescriptionMessage) this.#parameterTypes = response.dataTypeIDs;
     else if (response instanceof messages.RowDescriptionMessage) this.#setColumns(response.fields.map(columnOf));
-    else if (response instanceof messages.NoticeMessage) this.#send({ kind: "notice", text: response.message ?? "" });
-    else if (response instanceof messages.DatabaseError) {
+    else if (response instanceof messages.NoticeMessage) {
+      const text = response.message ?? "";
+      this.#send(response.code === SETTING_CHANGED ? parseSettingChange(text) : { kind: "notice", text });
+    } else if (response instanceof messages.DatabaseError) {
       const { code = SqlState.internalError, detail, hint, position } = response;
       const details = { detail, hint, position: position === undefined ? undefined : Number(position) };
       this.outcome = { kind: "error", state: code, message: response.message, details };

@@ -2,9 +2,10 @@
 import { fail, READ_ONLY, SqlState, unsupported } from "../base/errors.ts";
 import { quoteName } from "../base/tokens.ts";
 import type { CopyOptions } from "../protocol/copy.ts";
+import { onOrOff } from "../settings/formats.ts";
+import { definitionOf, settingValue } from "../settings/values.ts";
 import { parseLocalSelect, type SelectItem, TEXT } from "./local-select.ts";
 import type { Command, Query, Session } from "./session.ts";
-import { acceptedValue, onOrOff, settingName } from "./settings.ts";
 import { keywordOf, type TokenStream } from "./token-stream.ts";
 
 const QUERY = /^(select|with|values|table|from|pivot|unpivot|\()$/;
@@ -13,6 +14,7 @@ const WRITE = /^(insert|update|delete|merge|truncate|create|alter|drop|grant|rev
 const NESTED_WRITE = /(?<! as| \.) into |^with .*[()] (delete from|update( \S+){1,6} set) | for (no key )?update( |$)/;
 const UNSUPPORTED =
   /^(attach|detach|install|load|pragma|use|export|import|checkpoint|describe|summarize|call|do|prepare|execute|listen|notify|lock|move)$/;
+const SHOW_ALL = "SELECT name, current_setting(name) AS setting, short_desc AS description FROM pg_settings";
 const LEVELS = ["read committed", "read uncommitted", "repeatable read", "serializable"];
 
 export function parseCommand(input: TokenStream): Command {
@@ -31,9 +33,13 @@ function parseOwn(input: TokenStream, keyword: string): Command | undefined {
       return items && { kind: "select", items };
     }
     case "show": {
-      if (input.accept("all")) unsupported("SHOW ALL");
+      if (input.accept("all")) return { kind: "query", query: { sql: SHOW_ALL, prefix: "" } };
       const name = parseSettingName(input);
-      const item: SelectItem = { column: { ...TEXT, name }, operands: [], evaluate: ({ settings }) => settings[name] };
+      const item: SelectItem = {
+        column: { ...TEXT, name },
+        operands: [],
+        evaluate: ({ settings }) => settingValue(settings, name),
+      };
       return { kind: "show", items: [item] };
     }
     case "set":
@@ -87,7 +93,6 @@ function parseQuery(input: TokenStream, endIndex: number): Query {
   const [first = ""] = outline.split(" ", 1);
   if (WRITE.test(first) || NESTED_WRITE.test(outline)) fail(SqlState.readOnly, READ_ONLY);
   if (UNSUPPORTED.test(first)) unsupported(first.toUpperCase());
-  if (outline.includes(" set_config (")) unsupported("set_config() as part of a larger query");
   input.index = Math.max(input.index, endIndex - outline.split(" ").length);
   if (!QUERY.test(first)) input.fail();
   input.index = endIndex;
@@ -110,34 +115,42 @@ function parseTransaction(input: TokenStream, keyword: string): Command | undefi
   if (input.accept("and chain")) unsupported("AND CHAIN");
   if (keyword === "commit" || keyword === "end") return change("COMMIT", (session) => session.end("commit"));
   if (keyword === "begin" || keyword === "start") {
-    checkModes(input);
-    return change(keyword === "begin" ? "BEGIN" : "START TRANSACTION", (session) => session.begin());
+    const isolation = parseModes(input);
+    return change(keyword === "begin" ? "BEGIN" : "START TRANSACTION", (session) => session.begin(isolation));
   }
   if (!input.accept("to savepoint", "to")) return change("ROLLBACK", (session) => session.end("rollback"));
   const name = input.name();
   return change("ROLLBACK", (session) => session.rollBackTo(name));
 }
 
-function checkModes(input: TokenStream): void {
+/** Returns the isolation level, if the modes have one. The others have no effect. */
+function parseModes(input: TokenStream): string | undefined {
+  let isolation: string | undefined;
   while (input.next !== undefined) {
-    if (input.accept("isolation level"))
-      acceptedValue("transaction_isolation", input.accept(...LEVELS) ?? input.fail());
+    if (input.accept("isolation level")) isolation = input.accept(...LEVELS) ?? input.fail();
     else if (!input.accept("read only", "read write", "deferrable", "not deferrable", ",")) input.fail();
   }
+  return isolation;
 }
 
 function parseSettingName(input: TokenStream): string {
   if (input.accept("time zone")) return "TimeZone";
   if (input.accept("transaction isolation level")) return "transaction_isolation";
   if (input.accept("session authorization", "authorization")) return "session_authorization";
-  return input.accept("names") ? "client_encoding" : settingName(input.list(".", () => input.name()).join("."));
+  if (input.accept("xml option")) return "xmloption";
+  const name = input.list(".", () => input.name()).join(".");
+  if (name === "schema") return "search_path";
+  return name === "names" ? "client_encoding" : definitionOf(name).name;
 }
 
 function parseSet(input: TokenStream): Command {
   const isLocal = input.accept("session", "local") === "local";
-  if (input.accept("transaction", "characteristics as transaction")) {
-    checkModes(input);
-    return change("SET", () => undefined);
+  if (input.accept("transaction snapshot")) unsupported("SET TRANSACTION SNAPSHOT", "Transactions give no snapshot.");
+  const scope = input.accept("transaction", "characteristics as transaction");
+  if (scope !== undefined) {
+    const isolation = parseModes(input);
+    const setting = scope === "transaction" ? "transaction_isolation" : "default_transaction_isolation";
+    return change("SET", (session) => isolation && session.set(setting, isolation, false));
   }
   const name = parseSettingName(input);
   input.accept("to", "=");

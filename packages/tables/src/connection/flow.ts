@@ -1,16 +1,19 @@
 /* The message flow after the login: simple and extended queries. */
 import type { Logger } from "@ringtide/common";
 import { fail, SqlError, SqlState } from "../base/errors.ts";
+import type { SettingValues } from "../base/executor.ts";
 import { errorResponse, formatAt, int16, message, rowDescription } from "../protocol/messages.ts";
 import { ProtocolError, type Reader } from "../protocol/reader.ts";
+import { DEFINITIONS } from "../settings/definitions.ts";
+import { settingValue } from "../settings/values.ts";
 import { parseCommand } from "./commands.ts";
 import { TEXT } from "./local-select.ts";
 import { type Connection, describePortal, describeStatement, runPortal, withTimeout } from "./runner.ts";
 import type { Prepared } from "./session.ts";
-import { DEFINITIONS, type SettingValues } from "./settings.ts";
 import { splitStatements, type TokenStream } from "./token-stream.ts";
 
 const MAX_PARAMETERS = 65_535;
+const REPORTED_SETTINGS = [...DEFINITIONS.values()].filter(({ reported }) => reported).map(({ name }) => name);
 
 const HANDLERS: Readonly<Record<string, (connection: Connection, body: Reader) => Promise<void> | void>> = {
   Q: simpleQuery,
@@ -57,10 +60,10 @@ export function clientError(error: unknown, logger: Logger): SqlError {
 /** Ends an implicit transaction, and returns the settings that the client now knows. */
 async function sendReady({ channel, session }: Connection, known: SettingValues): Promise<SettingValues> {
   if (session.status === "I") session.end("commit");
-  for (const [name, value] of Object.entries(session.settings))
-    if (value !== known[name] && DEFINITIONS[name]?.reported) channel.send(message("S", [name, value])); // ParameterStatus
+  const current = REPORTED_SETTINGS.map((name) => [name, settingValue(session.settings, name)] as const);
+  for (const [name, value] of current) if (value !== known[name]) channel.send(message("S", [name, value])); // ParameterStatus
   await channel.flush(message("Z", [Buffer.from(session.status)])); // ReadyForQuery
-  return session.settings;
+  return Object.fromEntries(current);
 }
 
 function prepare(input: TokenStream, types: readonly number[], maxParameters: number): Prepared {

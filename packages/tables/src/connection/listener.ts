@@ -11,10 +11,10 @@ import { DATABASE } from "../base/names.ts";
 import { Channel } from "../protocol/channel.ts";
 import { int32, message, noticeResponse } from "../protocol/messages.ts";
 import { readStartup } from "../protocol/startup.ts";
+import { initialValues } from "../settings/values.ts";
 import { clientError, serveQueries } from "./flow.ts";
 import type { Connection } from "./runner.ts";
 import { Session } from "./session.ts";
-import { initialSettings } from "./settings.ts";
 
 const DELAYS_AFTER_FAILURE_MS = [0, 0, 250, 500, 1000, 2000, 4000];
 const LOGIN_TIMEOUT_MS = 60_000;
@@ -83,7 +83,7 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
   const database = startup.parameters.get("database") || DATABASE;
   if (database !== DATABASE) fail(SqlState.unknownDatabase, `database "${database}" does not exist: use "${DATABASE}"`);
   const totalBytes = (): number => shared.connections.values().reduce((sum, each) => sum + each.session.heldBytes, 0);
-  const session = new Session(initialSettings(startup.parameters), totalBytes);
+  const session = new Session(initialValues(startup.parameters), totalBytes);
   const login = await throttled(shared, `${address} ${user}`, () => {
     channel.signal.throwIfAborted();
     return shared.logIn(user, startup.password, address);
@@ -97,7 +97,7 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
     shared.connections.set(key.toString("hex"), connection);
     channel.send(message("R", [0])); // Authentication
     channel.send(message("K", [key])); // BackendKeyData
-    for (const text of login.notices) channel.send(noticeResponse(text));
+    for (const text of session.shows("notice") ? login.notices : []) channel.send(noticeResponse(text));
     await serveQueries(connection, shared.logger);
   } finally {
     shared.connections.delete(key.toString("hex"));

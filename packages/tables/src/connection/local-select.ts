@@ -1,10 +1,11 @@
 /* The SELECT statements that need the connection's state, or that drivers send so often that no engine should start. */
-import { VERSION } from "@ringtide/common";
-import type { BoundStatement, Parameter, ResultColumn } from "../base/executor.ts";
+import type { BoundStatement, Parameter, ResultColumn, SettingValues } from "../base/executor.ts";
 import { DATABASE } from "../base/names.ts";
 import { formatAt, int32, message, valueFields } from "../protocol/messages.ts";
 import { decodeText } from "../protocol/reader.ts";
-import { engineSettings, findSetting, onOrOff, SERVER_VERSION, type SettingValues, settingName } from "./settings.ts";
+import { VERSION_TEXT } from "../settings/definitions.ts";
+import { onOrOff } from "../settings/formats.ts";
+import { findValue, settingValue, statementSettings } from "../settings/values.ts";
 import type { TokenStream } from "./token-stream.ts";
 
 export const TEXT = { typeOid: 25, typeSize: -1, typeModifier: -1 };
@@ -32,9 +33,9 @@ export interface SelectItem {
 
 const isTrue = (value: Value): boolean => onOrOff(value ?? "") === "on";
 const user: Evaluate = ({ settings }) => settings["session_authorization"];
-const schema: Evaluate = ({ settings }) => (engineSettings(settings).searchPath ?? ["public"])[0];
+const schema: Evaluate = ({ settings }) => (statementSettings(settings).searchPath ?? ["public"])[0];
 const getSetting: Evaluate = ({ settings }, [name = "", mayBeMissing]) =>
-  isTrue(mayBeMissing) && findSetting(name) === undefined ? undefined : settings[settingName(name)];
+  isTrue(mayBeMissing) ? findValue(settings, name) : settingValue(settings, name);
 
 /** By name and, for a call with parentheses, the number of arguments. */
 const FUNCTIONS = new Map<string, readonly [typeof TEXT, Evaluate]>([
@@ -49,7 +50,7 @@ const FUNCTIONS = new Map<string, readonly [typeof TEXT, Evaluate]>([
   ["pg_backend_pid/0", [INT4, ({ processId }) => String(processId)]],
   ["session_user", [NAME, user]],
   ["set_config/3", [TEXT, (context, [name = "", value, isLocal]) => context.set(name, value, isTrue(isLocal))]],
-  ["version/0", [TEXT, () => `PostgreSQL ${SERVER_VERSION} (Ringtide ${VERSION})`]],
+  ["version/0", [TEXT, () => VERSION_TEXT]],
 ]);
 
 /** Undefined if the statement needs an engine. */

@@ -2,7 +2,7 @@ import { EventEmitter, once } from "node:events";
 import type { Clock, Timer } from "@ringtide/common";
 import { msText } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
-import type { ResultColumn, ResultPart } from "../base/executor.ts";
+import type { ResultColumn, ResultPart, SettingChange } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { messageEnd, noticeResponse } from "../protocol/messages.ts";
 
@@ -11,7 +11,8 @@ const READ_AHEAD_BYTES = 512 * 1024;
 const MAX_PART_BYTES = 32 * 1024 * 1024;
 const MAX_UNREAD_MS = 60_000;
 
-type Source = (signal: AbortSignal) => AsyncIterable<ResultPart>;
+export type OutputPart = Exclude<ResultPart, SettingChange>;
+type Source = (signal: AbortSignal) => AsyncIterable<OutputPart>;
 
 export function timeoutError(limit: string, ms: number): SqlError {
   return new SqlError(

@@ -1,14 +1,18 @@
 /* Describes and executes statements. */
 import type { Clock } from "@ringtide/common";
 import { fail, SqlError, SqlState, unsupported } from "../base/errors.ts";
-import type { Login, ResultColumn, ResultPart } from "../base/executor.ts";
+import type { Login, ResultColumn } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { copyEncoder } from "../protocol/copy.ts";
-import { message } from "../protocol/messages.ts";
+import { message, noticeResponse } from "../protocol/messages.ts";
+import { parseAmount } from "../settings/formats.ts";
+import { settingValue, statementSettings } from "../settings/values.ts";
 import { selectRow } from "./local-select.ts";
-import { Result, timeoutError } from "./result.ts";
+import { type OutputPart, Result, timeoutError } from "./result.ts";
 import type { Portal, Prepared, Query, Session } from "./session.ts";
-import { durationMs, engineSettings } from "./settings.ts";
+
+const NO_SNAPSHOT =
+  "REPEATABLE READ gives no snapshot here: each statement reads the current data, as in READ COMMITTED";
 
 /** Undefined for a statement that returns no rows. */
 type Columns = readonly ResultColumn[] | undefined;
@@ -25,11 +29,12 @@ export interface Connection {
 
 export function withTimeout<T>(connection: Connection, work: () => Promise<T>): Promise<T> {
   const { channel, session, clock, timeoutMs } = connection;
-  const ms = Math.min(durationMs(session.settings["statement_timeout"] ?? "0") || timeoutMs, timeoutMs);
+  const ms = Math.min(parseAmount(settingValue(session.settings, "statement_timeout"), "ms") || timeoutMs, timeoutMs);
   const limit = ms === timeoutMs ? "--timeout" : "statement_timeout";
   channel.signal.throwIfAborted();
   const timer = clock.setTimer(ms, () => connection.running?.abort(timeoutError(limit, ms)));
   return work().finally(() => {
+    if (session.takeSnapshotWarning() && session.shows("warning")) channel.send(noticeResponse(NO_SNAPSHOT, "WARNING"));
     timer.cancel();
     connection.running = undefined;
   });
@@ -45,7 +50,7 @@ export async function describeStatement(connection: Connection, statement: Prepa
   const { kind, query } = command;
   const aborter = new AbortController();
   connection.running = aborter;
-  const request = { sql: query.sql, parameterTypes, settings: engineSettings(session.settings) };
+  const request = { sql: query.sql, parameterTypes, settings: statementSettings(session.settings) };
   statement.description ??= await executor.describe(request, aborter.signal).catch((error) => rethrow(error, query));
   return kind === "query" || kind === "explain" ? statement.description.columns : undefined;
 }
@@ -107,19 +112,26 @@ function open(connection: Connection, portal: Portal): Result {
   return portal.result;
 }
 
-async function* produce(connection: Connection, portal: Portal, signal: AbortSignal): AsyncGenerator<ResultPart> {
+async function* produce(connection: Connection, portal: Portal, signal: AbortSignal): AsyncGenerator<OutputPart> {
   const { parameters, formats, settings } = portal;
   const { command, description } = portal.statement;
   // The client encodes values in the described types. After a column is widened, inference would give other types.
   const { parameterTypes } = description ?? portal.statement;
   if ("items" in command) yield { kind: "rows", bytes: selectRow(command.items, connection.session, portal) };
   if (!("query" in command)) return;
-  const request = { sql: command.query.sql, parameterTypes, parameters, formats, settings: engineSettings(settings) };
+  const request = {
+    sql: command.query.sql,
+    parameterTypes,
+    parameters,
+    formats,
+    settings: statementSettings(settings),
+  };
   try {
     for await (const part of connection.executor.execute(request, signal)) {
       if (part.kind === "columns") checkColumns(part.columns, description?.columns, formats.length);
       if (part.kind === "rows") connection.session.requireMemory(part.bytes.length);
-      yield part;
+      if (part.kind === "setting") connection.session.set(part.name, part.value, part.isLocal);
+      else if (part.kind !== "notice" || connection.session.shows("notice")) yield part;
     }
   } catch (error) {
     rethrow(error, command.query);

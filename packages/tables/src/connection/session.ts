@@ -1,11 +1,12 @@
 import { randomInt } from "node:crypto";
 import { RecentlyUsed } from "@ringtide/common";
 import { fail, SqlState } from "../base/errors.ts";
-import type { Description, Format, Parameter } from "../base/executor.ts";
+import type { Description, Format, Parameter, SettingValues } from "../base/executor.ts";
 import type { CopyOptions } from "../protocol/copy.ts";
+import { MESSAGE_LEVELS, NO_SNAPSHOT_LEVEL } from "../settings/definitions.ts";
+import { acceptedValue, definitionOf, settingValue, withValue } from "../settings/values.ts";
 import type { SelectItem } from "./local-select.ts";
 import type { Result } from "./result.ts";
-import { acceptedValue, type SettingValues, settingName } from "./settings.ts";
 
 const MAX_STATEMENT_BYTES = 32 * 1024 * 1024;
 /** The limit on the prepared statements, portals and unsent rows of all connections. */
@@ -70,6 +71,7 @@ export class Session {
   /** The first is the start of the transaction, which may be an implicit one. */
   #savepoints: Savepoint[] = [];
   #serial = 0;
+  #expectsSnapshot = false;
 
   /** `totalBytes` returns the sum of `heldBytes` over all connections. */
   constructor(initial: SettingValues, totalBytes: () => number) {
@@ -77,7 +79,7 @@ export class Session {
     this.settings = initial;
     this.#initial = initial;
     this.#settingsAfterCommit = initial;
-    this.savepoint(undefined);
+    this.end("commit");
   }
 
   get heldBytes(): number {
@@ -93,11 +95,28 @@ export class Session {
   }
 
   set(givenName: string, givenValue: string | undefined, isLocal: boolean): string {
-    const name = settingName(givenName);
-    const value = givenValue === undefined ? (this.#initial[name] ?? "") : acceptedValue(name, givenValue);
-    this.settings = { ...this.settings, [name]: value };
-    if (!isLocal) this.#settingsAfterCommit = { ...this.#settingsAfterCommit, [name]: value };
+    const definition = definitionOf(givenName);
+    const { name, initial } = definition;
+    const value =
+      givenValue === undefined
+        ? (this.#initial[name] ?? initial)
+        : acceptedValue(this.settings, definition, givenValue);
+    this.settings = withValue(this.settings, name, value);
+    if (!isLocal) this.#settingsAfterCommit = withValue(this.#settingsAfterCommit, name, value);
+    if (name.endsWith("transaction_isolation")) this.#expectsSnapshot = value === NO_SNAPSHOT_LEVEL;
     return value;
+  }
+
+  /** Whether the client has asked for REPEATABLE READ since the last call. */
+  takeSnapshotWarning(): boolean {
+    const expectsSnapshot = this.#expectsSnapshot;
+    this.#expectsSnapshot = false;
+    return expectsSnapshot;
+  }
+
+  /** Whether `client_min_messages` lets the client receive messages of this level. */
+  shows(level: "notice" | "warning"): boolean {
+    return MESSAGE_LEVELS.indexOf(level) >= MESSAGE_LEVELS.indexOf(settingValue(this.settings, "client_min_messages"));
   }
 
   statement(name: string): Prepared {
@@ -146,7 +165,8 @@ export class Session {
       fail(SqlState.failedTransaction, "the current transaction is aborted: end it with ROLLBACK");
   }
 
-  begin(): void {
+  begin(isolation = settingValue(this.settings, "transaction_isolation")): void {
+    this.set("transaction_isolation", isolation, true);
     this.status = "T";
   }
 
@@ -154,7 +174,8 @@ export class Session {
     if (outcome === "rollback" || this.status === "E") this.#restore(0);
     this.closePortals((portal) => !portal.hold);
     this.status = "I";
-    this.settings = this.#settingsAfterCommit;
+    const isolation = settingValue(this.#settingsAfterCommit, "default_transaction_isolation");
+    this.settings = { ...this.#settingsAfterCommit, transaction_isolation: isolation };
     this.#savepoints = [];
     this.savepoint(undefined);
   }

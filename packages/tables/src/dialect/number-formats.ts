@@ -63,7 +63,7 @@ function parseFormat(pattern: string): NumberFormat {
   const withoutMode = pattern.replace(/"[^"]*"|FM/gi, (part) => (part.startsWith('"') ? part : ""));
   const [, prefix = "", leading = "", whole = "", fraction = "", trailing = "", suffix = ""] =
     FORMAT.exec(withoutMode) ?? [];
-  if (!(whole || fraction) || (leading && trailing)) refuse(`the number format "${pattern}"`, HINT);
+  if (!(whole || fraction) || (leading && (trailing || !whole))) refuse(`the number format "${pattern}"`, HINT);
   // The currency symbol of the locale C is a space.
   const literal = (text: string): string => text.replace(/"([^"]*)"|L/gi, (_, quoted?: string) => quoted ?? " ");
   return {

@@ -19,6 +19,7 @@ import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest
 import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
 import { CATALOG_NAME, type Mention, nameOf, referenceOf, route } from "./routing.ts";
 import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
+import { substituteSettings } from "./settings.ts";
 import { readColumn } from "./vectors.ts";
 
 type Column = ValueType & { readonly name: string };
@@ -73,6 +74,7 @@ export class Engine {
     const mentions = select && route(select, this.#sql);
     if (!select || !mentions) return { kind: "catalog" };
     checkScanCount(mentions.length);
+    substituteSettings(select, statement.settings.values);
     this.#tables = mentions.map((node, table) => {
       node.table = table;
       return this.#call({ kind: "resolve", table, reference: referenceOf(node) });

@@ -18,7 +18,7 @@ const FILE_FUNCTION = /^(read_|parquet_|duckdb_|pragma_|(glob|sniff_csv|query|qu
 /** These would describe DuckDB instead of the gateway, keep state, or bind SQL that has not been checked. */
 const SYSTEM_FUNCTIONS = [
   /^(pg_(?!sleep$|typeof$|size_pretty$)|duckdb_|__internal|has_\w+_privilege$|json_(de)?serialize_)/,
-  /^(current_(query|setting|schemas?|\w+_id)|\w+_description|format_type|txid_current|version|in_search_path)$/,
+  /^(current_(query|schemas?|\w+_id)|\w+_description|format_type|txid_current|set_config|in_search_path)$/,
   /^(setseed|write_log|getvariable|stats|vector_type|get_block_size)$/,
 ];
 

@@ -24,7 +24,7 @@ const STATES: Partial<Record<ErrorCode, string>> = {
   SQL_SYNTAX: SqlState.syntaxError,
   UNSUPPORTED: SqlState.featureNotSupported,
   UNAUTHENTICATED: SqlState.invalidAuthorization,
-  NO_PERMISSION: "42501",
+  NO_PERMISSION: SqlState.noPrivilege,
   QUERY_TOO_LARGE: SqlState.limitExceeded,
   QUERY_CANCELLED: SqlState.queryCanceled,
   QUERY_TIMEOUT: SqlState.queryCanceled,

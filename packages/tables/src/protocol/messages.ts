@@ -52,8 +52,9 @@ export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buf
   return message("E", [...fields, ""]);
 }
 
-export function noticeResponse(text: string): Buffer {
-  return message("N", ["SNOTICE", "VNOTICE", "C00000", `M${text}`, ""]);
+export function noticeResponse(text: string, severity: "NOTICE" | "WARNING" = "NOTICE"): Buffer {
+  const state = severity === "NOTICE" ? "00000" : "01000";
+  return message("N", [`S${severity}`, `V${severity}`, `C${state}`, `M${text}`, ""]);
 }
 
 /** The offset after the message that starts at `offset`. */

@@ -83,7 +83,7 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
     };
     const statement: BoundStatement = {
       sql,
-      settings: { timeZone, searchPath: undefined, pushdown: true },
+      settings: { timeZone, searchPath: undefined, pushdown: true, values: { TimeZone: timeZone } },
       parameterTypes: [],
       parameters: (options.values ?? []).map((text) => ({
         format: "text",
