@@ -111,3 +111,27 @@ test("a user sees only permitted rows and names, and REVOKE hides both", async (
   await eventually("the names disappear", async () => !(await seesName(/pumps|plant/)));
   if (checksSpeed) expect(performance.now() - revokedMs).toBeLessThan(10_000);
 });
+
+test("twenty users in turn restart no process, and each sees only their own tables", async () => {
+  const names = ["ringtide", "reader", "pg_monitor", ...Array.from({ length: 17 }, (_, at) => `user${at}`)];
+  const users: pg.Client[] = [];
+  for (const [at, name] of names.entries()) {
+    await tables.write("shared", `own${at} v=1 1\ncommon field${at}=1 1`);
+    await tables.session.execute(`CREATE USER ${name} '${PASSWORD}'`);
+    for (const path of [`own${at}`, `common.field${at}`])
+      await tables.session.execute(`GRANT USER ${name} PRIVILEGES READ_TIMESERIES ON root.shared.${path}`);
+    users.push(await tables.connect({ user: name, password: PASSWORD }));
+  }
+  const round = async (): Promise<number[]> => {
+    for (const [at, user] of users.entries()) {
+      const own = [`shared.common.field${at}`, `shared.own${at}.v`];
+      expect(await valuesOf(user, NAMES)).toEqual([`public.shared.field${at}`, "public.shared.v", ...own]);
+      const identity = "SELECT rolname, rolsuper FROM pg_roles WHERE rolname = current_user OR rolname ~ '^user'";
+      expect(await valuesOf(user, identity)).toEqual([names[at], "f"]);
+      const neighbor = `shared.own${(at + users.length - 1) % users.length}`;
+      expect(await valuesOf(user, "SELECT to_regclass($1)", [neighbor])).toEqual([null]);
+    }
+    return [...childrenOf(tables.pid, "catalog"), ...childrenOf(tables.pid, "engine")];
+  };
+  expect(await round()).toEqual(await round());
+});

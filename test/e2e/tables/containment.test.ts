@@ -66,6 +66,7 @@ test.each([
   ["SELECT * FROM read_csv('assets.csv')", "0A000", "read_csv"],
   ["ATTACH 'other.db'", "0A000", "ATTACH"],
   ["SELECT * FROM pg_class, plant.pumps", "0A000", "catalog"],
+  ["SELECT set_config('TimeZone', pump, false) FROM plant.pumps", "0A000", "set_config"],
   ["SELECT * FROM wide.m", "54011", "ringtide('"],
   ["SELECT * FROM files.broken", "22P04", "broken.csv"],
   ["SELECT * FROM files.broken", "22P04", "line 3"],

@@ -9,8 +9,8 @@ export function frame(type: string, ...fields: (string | Buffer)[]): Buffer {
   return Buffer.concat([Buffer.from(type), int32(body.length + 4), body]);
 }
 
-export const startup = (database: string, version = 0x3_0000): Buffer =>
-  frame("", int32(version), "user", "root", "database", database, "");
+export const startup = (database: string, version = 0x3_0000, settings: Record<string, string> = {}): Buffer =>
+  frame("", int32(version), "user", "root", "database", database, ...Object.entries(settings).flat(), "");
 export const LOGIN = [startup("ringtide"), frame("p", "root")];
 const SYNC = frame("S");
 export const queries = (...texts: string[]): Buffer[] => texts.map((text) => frame("Q", text));
@@ -78,6 +78,38 @@ export const CONVERSATIONS: Readonly<Record<string, readonly Buffer[]>> = {
     "DISCARD ALL",
     "SHOW TRANSACTION ISOLATION LEVEL",
     "SELECT current_user, current_setting('a.b', true)",
+  ),
+  "settings without an effect here": queries(
+    "SET work_mem = '1.5GB'; SET enable_seqscan TO no; SET random_page_cost = 1.10; SET synchronous_commit = true",
+    "SHOW work_mem; SHOW enable_seqscan; SHOW random_page_cost; SHOW synchronous_commit",
+    "SET ssl_renegotiation_limit = 0; SET default_with_oids = false; SET row_security = off; SET xmloption = content",
+    "SET ssl_renegotiation_limit = 1",
+    "SET work_mem = 1",
+    "SET work_mem = '1s'",
+    "SET enable_seqscan = perhaps",
+    "SET plan_cache_mode = fast",
+    "SET max_connections = 5",
+    "RESET work_mem; SHOW work_mem",
+  ),
+  "custom settings": queries(
+    "SELECT current_setting('app.tenant', true)",
+    "BEGIN; SET app.tenant = 'A b'; SET LOCAL App.Shift = 3; SELECT current_setting('app.shift'); COMMIT",
+    "SELECT current_setting('app.tenant') FROM files.t",
+    "RESET app.tenant; SHOW app.tenant",
+  ),
+  "the order of dates": queries(
+    "SET DateStyle = DMY",
+    "SET DateStyle = ISO",
+    "SHOW DateStyle",
+    "SET DateStyle = 'dmy, ymd'",
+  ),
+  "isolation levels": queries(
+    "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SHOW transaction_isolation; COMMIT",
+    "SHOW transaction_isolation",
+    "BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SHOW transaction_isolation; ROLLBACK",
+    "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ",
+    "BEGIN; SHOW transaction_isolation; COMMIT",
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SHOW transaction_isolation; SHOW default_transaction_isolation; COMMIT",
   ),
   "offsets as time zones": ["-3", "'+02:00'", "'GMT-05:00'", "'Asia/Kolkata'"].flatMap((zone) =>
     queries(`BEGIN; SET LOCAL TIME ZONE ${zone}; SELECT to_timestamp(n) FROM files.t; END`),

@@ -87,7 +87,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["sync-client", "sync-server"],
   },
   {
-    files: "test/e2e/tables/{catalog,command,containment,protocol,pushdown/pushdown,scans,schema}.test.ts",
+    files: "test/e2e/tables/{catalog,command,containment,protocol,pushdown/pushdown,scans,schema,tools}.test.ts",
     packages: ["tables"],
   },
   { files: "test/e2e/test-runs/interrupted.test.ts", packages: ["testkit"] },

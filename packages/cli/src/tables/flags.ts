@@ -2,9 +2,9 @@ import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { asRingtideError, parseAddress, RingtideError } from "@ringtide/common";
-import { nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
+import { machineMemory, nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import { SESSION_FLAGS } from "@ringtide/program";
-import type { GatewayOptions } from "@ringtide/tables";
+import { engineLimits, type GatewayOptions, MIN_ENGINE_BYTES } from "@ringtide/tables";
 import type { ArgumentsCamelCase, InferredOptionTypes } from "yargs";
 import { hasPackage } from "../installation.ts";
 
@@ -12,7 +12,6 @@ export const TABLES_PORT = 15432;
 /** Begins the last line that the gateway prints when it starts. Its launchers wait for that line. */
 export const READY = "ready: ";
 
-const MIN_ENGINE_BYTES = 256 * 1024 ** 2;
 /** Node.js runs a longer timer at once. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -31,8 +30,12 @@ export const TABLES_FLAGS = {
   "needs-password": { type: "boolean", default: true, describe: "refuse other machines until root has a password" },
   files: text("directory whose CSV files are tables in the schema files, for all users"),
   "max-connections": { ...count("maximum number of client connections"), default: 100 },
-  "max-engines": { ...count("maximum number of DuckDB processes; each runs one statement at a time"), default: 4 },
-  "engine-memory": { ...text("memory limit of each DuckDB process, in bytes, MiB or GiB"), default: "1GiB" },
+  "max-engines": count(
+    "maximum number of DuckDB processes; each runs one statement at a time (default: 2 to 4, by memory)",
+  ),
+  "engine-memory": text(
+    "memory limit of each DuckDB process, in bytes, MiB or GiB (default: together, half of the memory)",
+  ),
   "max-scan-rows": { ...count("maximum number of rows that a statement reads"), default: 100_000_000 },
   timeout: { ...count("statement timeout in ms"), default: 300_000 },
 } as const;
@@ -43,8 +46,12 @@ const invalid = (message: string): RingtideError => new RingtideError("CONFIG_IN
 
 /** Validates the flags, and reads the files that they name. */
 export function gatewayOptionsOf(flags: TablesFlags): Omit<GatewayOptions, "logger"> {
-  for (const name of ["max-connections", "max-engines", "max-scan-rows", "timeout"] as const)
-    if (!Number.isSafeInteger(flags[name]) || flags[name] < 1) throw invalid(`--${name} must be a positive integer`);
+  for (const name of ["max-connections", "max-engines", "max-scan-rows", "timeout"] as const) {
+    const value = flags[name];
+    if (value !== undefined && (!Number.isSafeInteger(value) || value < 1))
+      throw invalid(`--${name} must be a positive integer`);
+  }
+  const engineBytes = flags.engineMemory === undefined ? undefined : parseMemory(flags.engineMemory);
   if (flags.timeout > MAX_TIMEOUT_MS) throw invalid(`--timeout must be at most ${MAX_TIMEOUT_MS}`);
   if (flags.files !== undefined && !statSync(flags.files, { throwIfNoEntry: false })?.isDirectory())
     throw invalid(`--files ${flags.files} is not a directory`);
@@ -56,8 +63,7 @@ export function gatewayOptionsOf(flags: TablesFlags): Omit<GatewayOptions, "logg
     needsPassword: flags.needsPassword,
     filesDir: flags.files === undefined ? undefined : resolve(flags.files),
     maxConnections: flags.maxConnections,
-    maxEngines: flags.maxEngines,
-    engineMemoryBytes: parseMemory(flags.engineMemory),
+    ...engineLimits(machineMemory().totalBytes, flags.maxEngines, engineBytes),
     maxScanRows: flags.maxScanRows,
     timeoutMs: flags.timeout,
   };

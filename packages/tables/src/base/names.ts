@@ -3,6 +3,8 @@
 import { hash } from "node:crypto";
 
 export const DATABASE = "ringtide";
+/** Matches the names of PostgreSQL's own schemas and tables. */
+export const CATALOG_NAME = /^(pg_|information_schema$)/i;
 /** PostgreSQL's limits. */
 export const MAX_COLUMNS = 1600;
 const MAX_NAME_BYTES = 63;
@@ -14,13 +16,16 @@ const MAX_NAME_BYTES = 63;
 export function distinctNames(names: readonly string[], reserved: readonly string[] = []): string[] {
   const alike = Map.groupBy([...reserved, ...names], (name) => name.toLowerCase());
   return names.map((name) => {
-    const isValid = name !== "" && !name.includes("\0") && Buffer.byteLength(name) <= MAX_NAME_BYTES;
-    if (isValid && alike.get(name.toLowerCase())?.length === 1) return name;
+    if (isValidName(name) && alike.get(name.toLowerCase())?.length === 1) return name;
     let renamed = withSuffix(name);
     while (alike.has(renamed.toLowerCase())) renamed = withSuffix(renamed);
     alike.set(renamed.toLowerCase(), []);
     return renamed;
   });
+}
+
+export function isValidName(name: string): boolean {
+  return name !== "" && !name.includes("\0") && Buffer.byteLength(name) <= MAX_NAME_BYTES;
 }
 
 /** Users save these names in their queries, so the suffix must never change. */

@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { PGlite } from "@electric-sql/pglite";
 import { SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
+import { DATABASE } from "../base/names.ts";
 import type { Table } from "../base/tables.ts";
 import { quoteName, quoteText } from "../base/tokens.ts";
 import { applySettings, SETTINGS_SETUP } from "./settings.ts";
@@ -13,6 +14,12 @@ const OWNER_OID = 10;
 const FIRST_OID = 2 ** 30;
 /** A table needs an OID each for itself, its row type and its array type. */
 const OID_STEP = 4;
+const READER_OID = FIRST_OID - 1;
+const DATABASE_OID = FIRST_OID - 2;
+/** PGlite has no autovacuum, and each change of the user or of a table leaves dead rows in the catalog. */
+const CHANGES_PER_VACUUM = 2000;
+/** A transaction locks each table that it changes, and the number of locks is limited. */
+const CHANGES_PER_TRANSACTION = 50;
 
 /**
  * The planner evaluates an immutable function, so the policy raises its error although the table is empty. Without
@@ -29,60 +36,90 @@ const SETUP = `
     WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$|pg_export_snapshot$)';
   REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
   ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC;
-  SELECT binary_upgrade_set_next_pg_authid_oid(${FIRST_OID - 1});
+  SELECT binary_upgrade_set_next_pg_authid_oid(${READER_OID});
   CREATE ROLE reader LOGIN;
   DELETE FROM pg_shdescription;
   DELETE FROM pg_database WHERE datname <> current_database();
-  UPDATE pg_database SET datname = 'ringtide';`;
+  UPDATE pg_authid SET rolname = 'ringtide' WHERE oid = ${OWNER_OID};`;
 
-export function startPostgres(template: Uint8Array | undefined): Promise<PGlite> {
-  return PGlite.create({
-    // -b is the mode of pg_upgrade, in which the superuser chooses OIDs. The WAL is in memory, so it is kept short.
-    startParams: [...PGlite.defaultStartParams, "-b", "-c", "shared_buffers=16MB", "-c", "min_wal_size=32MB"],
-    ...(template !== undefined && { loadDataDir: new Blob([new Uint8Array(template)]) }),
-  });
+/** -b is the mode of pg_upgrade, in which the superuser chooses OIDs. The WAL is in memory, so it is kept short. */
+const START_PARAMS = [...PGlite.defaultStartParams, "-b", "-c", "shared_buffers=16MB", "-c", "min_wal_size=32MB"];
+
+/** Runs initdb, and returns an archive of the data directory. */
+export async function createTemplate(): Promise<Uint8Array> {
+  const postgres = await PGlite.create({ startParams: START_PARAMS });
+  // pgAdmin hides the databases of initdb, which it recognizes by their OIDs.
+  await postgres.exec(`CREATE DATABASE ${DATABASE} OID ${DATABASE_OID} STRATEGY file_copy`);
+  return (await postgres.dumpDataDir("gzip")).bytes();
 }
 
-/** A PostgreSQL database that has an empty copy of each table that one user may read. */
+export function startPostgres(template: Uint8Array): Promise<PGlite> {
+  const loadDataDir = new Blob([new Uint8Array(template)]);
+  return PGlite.create({ startParams: START_PARAMS, database: DATABASE, loadDataDir });
+}
+
+/** A PostgreSQL database that has an empty copy of each table that the current user may read. */
 export class CatalogDatabase {
   readonly #postgres: PGlite;
-  readonly #user: string;
+  #user = "reader";
+  #changesSinceVacuum = 0;
   /** The quoted name of the schema or table that has each OID. */
   readonly #names = new Map<number, string>();
   #schemas = new Set<string>();
   /** The statements that created each table, by its quoted name. */
   #definitions = new Map<string, string>();
 
-  constructor(postgres: PGlite, user: string) {
+  constructor(postgres: PGlite) {
     this.#postgres = postgres;
-    this.#user = user;
   }
 
   async setUp(): Promise<void> {
-    // Updating the catalog also permits the names that CREATE ROLE reserves.
-    const user = quoteText(this.#user);
-    await this.#postgres.exec(`${SETUP}${SETTINGS_SETUP}
-      UPDATE pg_authid SET rolname = 'ringtide' WHERE oid = ${OWNER_OID};
-      UPDATE pg_authid SET rolname = rolname || '_system' WHERE rolname = ${user};
-      UPDATE pg_authid SET rolname = ${user} WHERE oid = ${FIRST_OID - 1}`);
+    await this.#postgres.exec(SETUP + SETTINGS_SETUP);
   }
 
+  /** Renames the one unprivileged role. A built-in role with the same name has a suffix for as long as that lasts. */
+  async setUser(user: string): Promise<void> {
+    if (user === this.#user) return;
+    // Updating the catalog also permits the names that CREATE ROLE reserves.
+    await this.#change([
+      `UPDATE pg_authid SET rolname = '' WHERE oid = ${READER_OID};
+      UPDATE pg_authid SET rolname = ${quoteText(this.#user)} WHERE rolname = ${quoteText(`${this.#user}_system`)};
+      UPDATE pg_authid SET rolname = rolname || '_system' WHERE rolname = ${quoteText(user)};
+      UPDATE pg_authid SET rolname = ${quoteText(user)} WHERE oid = ${READER_OID}`,
+    ]);
+    this.#user = user;
+  }
+
+  /** Changes only what differs from the previous statement, so users with the same privileges cost nothing here. */
   async setTables(tables: readonly Table[]): Promise<void> {
     const schemas = new Set(tables.map(({ schema }) => schema).filter((name) => !BUILT_IN_SCHEMAS.includes(name)));
     const own = tables.filter(({ schema }) => schema === "public" || schemas.has(schema));
     const definitions = new Map(own.map((table) => [qualifiedName(table), this.#definitionOf(table)]));
-    const changes: string[] = [];
-    for (const [name, sql] of this.#definitions) if (definitions.get(name) !== sql) changes.push(`DROP TABLE ${name}`);
-    for (const name of this.#schemas.difference(schemas)) changes.push(`DROP SCHEMA ${quoteName(name)}`);
+    const drops: string[] = [];
+    const creations: string[] = [];
+    for (const [name, sql] of this.#definitions) if (definitions.get(name) !== sql) drops.push(`DROP TABLE ${name}`);
+    for (const name of this.#schemas.difference(schemas)) drops.push(`DROP SCHEMA ${quoteName(name)}`);
     for (const name of schemas.difference(this.#schemas)) {
-      changes.push(`INSERT INTO pg_namespace VALUES (${this.#oidOf(quoteName(name))}, ${quoteText(name)}, ${OWNER_OID});
+      creations.push(`INSERT INTO pg_namespace VALUES (${this.#oidOf(quoteName(name))}, ${quoteText(name)}, ${OWNER_OID});
         GRANT USAGE ON SCHEMA ${quoteName(name)} TO PUBLIC`);
     }
-    for (const [name, sql] of definitions) if (this.#definitions.get(name) !== sql) changes.push(sql);
-    for (const sql of changes) await this.#postgres.exec(sql);
-    if (changes.length > 0) await this.#postgres.exec("CHECKPOINT");
+    for (const [name, sql] of definitions) if (this.#definitions.get(name) !== sql) creations.push(sql);
+    // A table's file is removed when its DROP commits, and only then can a new version of the table take its name.
+    await this.#change(drops);
+    await this.#change(creations);
+    if (drops.length + creations.length > 0) await this.#postgres.exec("CHECKPOINT");
     this.#schemas = schemas;
     this.#definitions = definitions;
+  }
+
+  async #change(statements: readonly string[]): Promise<void> {
+    for (let from = 0; from < statements.length; from += CHANGES_PER_TRANSACTION)
+      await this.#postgres.exec(statements.slice(from, from + CHANGES_PER_TRANSACTION).join(";"));
+    this.#changesSinceVacuum += statements.length;
+    if (this.#changesSinceVacuum < CHANGES_PER_VACUUM) return;
+    this.#changesSinceVacuum = 0;
+    await this.#postgres.exec("VACUUM pg_attribute, pg_authid, pg_class, pg_depend, pg_namespace, pg_policy, pg_type");
+    await this.#postgres.exec("CHECKPOINT");
   }
 
   /** Runs protocol messages as the unprivileged user, in a transaction that is rolled back. */
@@ -94,7 +131,8 @@ export class CatalogDatabase {
         SET LOCAL SESSION AUTHORIZATION ${quoteName(this.#user)}`);
       await this.#postgres.execProtocolRawStream(messages, { onRawData });
     } finally {
-      await this.#postgres.exec("ROLLBACK");
+      // Advisory locks outlast a rollback, and the next statement may be another user's.
+      await this.#postgres.exec("ROLLBACK; SELECT pg_advisory_unlock_all()");
     }
   }
 

@@ -1,23 +1,21 @@
-/* The PGlite process, which answers one user's statements on the catalog. After an uncaught error, it is replaced. */
+/* The PGlite process, which answers statements on the catalog. After an uncaught error, it is replaced. */
 import type { EngineCall, EngineOutcome, EngineReply } from "../engine/messages.ts";
 import { GatewayPipe } from "../processes/gateway-pipe.ts";
-import { CatalogDatabase, startPostgres } from "./database.ts";
+import { CatalogDatabase, createTemplate, startPostgres } from "./database.ts";
 import type { CatalogOptions, CatalogRequest, CatalogStarted } from "./messages.ts";
 import { encodeRequest, ResponseDecoder } from "./wire-format.ts";
 
 const pipe = new GatewayPipe<unknown, CatalogStarted | EngineCall | EngineOutcome>();
 
-async function start({ user, template }: CatalogOptions): Promise<CatalogDatabase> {
-  const postgres = await startPostgres(template);
-  // Other users' processes start from this archive, so it is taken before any name or statement arrives.
-  const archive = template === undefined ? await postgres.dumpDataDir("gzip") : undefined;
-  const database = new CatalogDatabase(postgres, user);
+async function start(template: Uint8Array): Promise<CatalogDatabase> {
+  const database = new CatalogDatabase(await startPostgres(template));
   await database.setUp();
-  pipe.send({ template: await archive?.bytes() });
+  pipe.send({ template: undefined });
   return database;
 }
 
 async function answer(database: CatalogDatabase, request: CatalogRequest): Promise<EngineOutcome> {
+  await database.setUser(request.user);
   await database.setTables(request.tables);
   let isCanceled = false;
   const response = new ResponseDecoder((part) => {
@@ -30,5 +28,9 @@ async function answer(database: CatalogDatabase, request: CatalogRequest): Promi
   return response.outcome;
 }
 
-const database = await start(pipe.receive() as CatalogOptions);
-for (;;) pipe.send(await answer(database, pipe.receive() as CatalogRequest));
+const { template } = pipe.receive() as CatalogOptions;
+if (template === undefined) pipe.send({ template: await createTemplate() });
+else {
+  const database = await start(template);
+  for (;;) pipe.send(await answer(database, pipe.receive() as CatalogRequest));
+}

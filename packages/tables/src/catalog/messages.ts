@@ -4,12 +4,11 @@ import type { EngineRequest } from "../engine/messages.ts";
 
 /** The first message to the process. */
 export interface CatalogOptions {
-  readonly user: string;
-  /** An archive of an unused data directory. It saves running initdb, which takes most of the start. */
+  /** An archive of an unused data directory. Without one, the process only creates it, which takes longer than a start. */
   readonly template: Uint8Array | undefined;
 }
 
 /** Has a template if the process received none. */
 export type CatalogStarted = Pick<CatalogOptions, "template">;
 
-export type CatalogRequest = EngineRequest & { readonly tables: readonly Table[] };
+export type CatalogRequest = EngineRequest & { readonly user: string; readonly tables: readonly Table[] };

@@ -2,6 +2,7 @@
 import type { DuckDBConnection, DuckDBPreparedStatement } from "@duckdb/node-api";
 import { fail, SqlError, SqlState, unsupported } from "../base/errors.ts";
 import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
+import { CATALOG_NAME } from "../base/names.ts";
 import type { Table } from "../base/tables.ts";
 import { tokenize } from "../base/tokens.ts";
 import { applyDialect, type DialectResult } from "../dialect/dialect.ts";
@@ -15,9 +16,9 @@ import { type Zone, zoneNamed } from "../values/times.ts";
 import { castSuffix, oidOf, TYPES, typeFromDuckDB, type ValueType } from "../values/types.ts";
 import { toSqlError } from "./errors.ts";
 import { planLines, withoutExplain } from "./explain.ts";
-import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest } from "./messages.ts";
+import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest, RouteRequest } from "./messages.ts";
 import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
-import { CATALOG_NAME, type Mention, nameOf, referenceOf, route } from "./routing.ts";
+import { type Mention, nameOf, referenceOf, route } from "./routing.ts";
 import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
 import { substituteSettings } from "./settings.ts";
 import { readColumn } from "./vectors.ts";
@@ -53,7 +54,7 @@ export class Engine {
   }
 
   /** Rejects only if the database has become unusable. */
-  async run(request: EngineRequest): Promise<EngineOutcome> {
+  async run(request: EngineRequest | RouteRequest): Promise<EngineOutcome> {
     this.#failure = undefined;
     try {
       return await this.#run(request);
@@ -67,12 +68,13 @@ export class Engine {
     }
   }
 
-  async #run({ kind, statement }: EngineRequest): Promise<EngineOutcome> {
+  async #run({ kind, statement }: EngineRequest | RouteRequest): Promise<EngineOutcome> {
     this.#sql = withoutExplain(statement.sql);
     const isExplain = this.#sql !== statement.sql;
     const select = await this.#parse();
     const mentions = select && route(select, this.#sql);
     if (!select || !mentions) return { kind: "catalog" };
+    if (kind === "route") return { kind: "done" };
     checkScanCount(mentions.length);
     substituteSettings(select, statement.settings.values);
     this.#tables = mentions.map((node, table) => {

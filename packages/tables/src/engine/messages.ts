@@ -17,6 +17,9 @@ export type EngineRequest =
   | { readonly kind: "describe"; readonly statement: Statement }
   | { readonly kind: "execute"; readonly statement: BoundStatement };
 
+/** Asks only whether a statement belongs to PGlite. The outcome is `done` if it does not. */
+export type RouteRequest = { readonly kind: "route"; readonly statement: Statement };
+
 /** The engine chooses the numbers of tables and cursors. The first `read` of a cursor starts its scan. */
 export type EngineCall =
   | { readonly kind: "resolve"; readonly table: number; readonly reference: TableReference }

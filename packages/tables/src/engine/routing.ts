@@ -9,7 +9,6 @@ import { argumentsOf, type Expression, type QueryNode, type Select, type TableRe
 /** A table in a FROM clause. `table` is its number in calls to the gateway, and survives copies of the tree. */
 export type Mention = TableRef<"BASE_TABLE" | "TABLE_FUNCTION"> & { table?: number };
 
-export const CATALOG_NAME = /^(pg_|information_schema$)/i;
 const QUERY_TYPES = new Set(["SELECT_NODE", "SET_OPERATION_NODE", "RECURSIVE_CTE_NODE"]);
 const SOURCE_TYPES = new Set(["BASE_TABLE", "TABLE_FUNCTION", "EMPTY", "EXPRESSION_LIST", "JOIN", "PIVOT", "SUBQUERY"]);
 const TABLE_FUNCTIONS = new Set(["ringtide", "generate_series", "range", "unnest"]);

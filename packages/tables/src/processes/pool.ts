@@ -6,10 +6,12 @@ export interface PoolOptions {
   readonly idleMs: number;
   /** How long a statement waits for a busy process of its key before another one is started. */
   readonly startDelayMs: number;
+  /** A full pool gives an idle process to another key instead of replacing it. */
+  readonly sharesProcesses?: boolean;
 }
 
 interface Member {
-  readonly key: string;
+  key: string;
   /** Set while the process is idle. */
   idleTimer: NodeJS.Timeout | undefined;
 }
@@ -28,7 +30,7 @@ const MAX_WAITERS = 10_000;
 const MAX_OVERTAKEN_MS = 2000;
 const STALLED_MS = 10_000;
 
-/** Lends child processes to one statement at a time. A process only ever serves one key, which includes the user. */
+/** Lends child processes to one statement at a time. A statement prefers a process that has served its key. */
 export class Pool {
   readonly #options: PoolOptions;
   /** The least recently used process comes first. */
@@ -65,6 +67,10 @@ export class Pool {
       clearTimeout(timer);
       signal.removeEventListener("abort", leave);
     }
+  }
+
+  has(key: string): boolean {
+    return this.#members.values().some((member) => member.key === key);
   }
 
   release(child: Child): void {
@@ -119,17 +125,13 @@ export class Pool {
     const idle = [...this.#members].filter(([child, member]) => member.idleTimer !== undefined && child.isAlive);
     // Preferring the most recently used process lets the surplus ones expire.
     const reusable = idle.findLast(([, member]) => member.key === key);
-    if (reusable !== undefined) {
-      const [child, member] = reusable;
-      clearTimeout(member.idleTimer);
-      member.idleTimer = undefined;
-      return child;
-    }
-    if (!isDelayOver && this.#members.values().some((member) => member.key === key)) return undefined;
+    if (reusable !== undefined) return lend(reusable, key);
+    if (!isDelayOver && this.has(key)) return undefined;
     if (this.#members.size >= this.#options.maxProcesses) {
       const unwanted = idle.find(([, member]) => !this.#waiters.values().some((other) => other.key === member.key));
       const evicted = unwanted ?? (performance.now() - sinceMs > MAX_OVERTAKEN_MS ? idle[0] : undefined);
       if (evicted === undefined) return undefined;
+      if (this.#options.sharesProcesses) return lend(evicted, key);
       this.#remove(evicted[0]);
     }
     const child = start();
@@ -146,4 +148,11 @@ export class Pool {
     this.#members.delete(child);
     child.kill();
   }
+}
+
+function lend([child, member]: [Child, Member], key: string): Child {
+  clearTimeout(member.idleTimer);
+  member.idleTimer = undefined;
+  member.key = key;
+  return child;
 }
