@@ -1,8 +1,12 @@
 /* What the scans of `ringtide tables` return, where Ringtide's own SQL has other rules than PostgreSQL. */
+
+import { readFileSync } from "node:fs";
 import type { TabletColumn } from "@ringtide/client";
 import { plainNode, tagNode } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
 import type pg from "pg";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { PROJECT } from "../../support/scripts.ts";
 import { startTables, type Tables, textRows } from "./support.ts";
 
 let tables: Tables;
@@ -162,6 +166,73 @@ describe("with milliseconds", () => {
     expect(await textRows(client, sql)).toHaveLength(3);
   });
 
+  describe("last values", () => {
+    /** Also checks that the statement reads last values, and gives the result of a full scan. */
+    async function latest(table: string, connection = client): Promise<string[]> {
+      const sql = `SELECT DISTINCT ON (_device) * FROM ${table} ORDER BY _device, time DESC`;
+      expect(await explain(sql)).toContain("SELECT LAST");
+      return (await rows(sql, connection)).map((row) => row.replace("1970-01-01 00:00:", ""));
+    }
+
+    it("have the types and digits of a full scan", async () => {
+      await insert("root.l.m.a", "FLOAT", [0.1]);
+      await insert("root.l.m.b", "DOUBLE", [0.1 + 0.2]);
+      await insert("root.l.m.c", "DOUBLE", [Number.NEGATIVE_INFINITY]);
+      await insert("root.l.m.d", "FLOAT", [Number.NaN]);
+      await insert("root.l.m.e", "DOUBLE", [1e-310]);
+      await insert("root.l.text.a", "TEXT", [""]);
+      await insert("root.l.text.b", "BOOLEAN", [false]);
+      await insert("root.l.text.c", "FLOAT", [2]);
+      await insert("root.l.big", "INT64", [2n ** 62n + 1n]);
+      expect(await latest("l.m")).toHaveLength(5);
+      for (const table of ["l.text", "l.big", "a.day", "a.stamp", "a.bytes", "quoted.m", "public.odd"])
+        expect(await latest(table)).not.toEqual([]);
+    });
+
+    it("are NULL for a field that the latest row lacks, and follow deletions", async () => {
+      await tables.write("gone", "m,k=x a=1,z=1 1000\nm,k=x z=2 2000\nm a=3,z=3 3000");
+      await tables.session.execute("FLUSH");
+      expect(await latest("gone.m")).toEqual(["03+00|root.gone.m||3|3", "02+00|root.gone.m.k:x|x||2"]);
+      await tables.session.execute("DELETE FROM root.gone.m WHERE time >= 2000");
+      expect(await latest("gone.m")).toEqual(["01+00|root.gone.m.k:x|x|1|1"]);
+      await tables.session.execute("DELETE FROM root.gone.m WHERE time >= 0");
+      expect(await latest("gone.m")).toEqual([]);
+    });
+
+    it("omit expired points", async () => {
+      await tables.write("ttl", `m,k=old v=1 1000\nm,k=new v=2 ${Date.now()}`);
+      expect(await latest("ttl.m")).toHaveLength(2);
+      await tables.session.execute("SET TTL TO root.ttl 86400000");
+      await eventually("the old point expires", async () => (await textRows(client, "TABLE ttl.m")).length === 1);
+      expect(await latest("ttl.m")).toEqual([expect.stringContaining("|new|2")]);
+    });
+
+    it("omit the devices below a table, and the series that the user may not read", async () => {
+      await tables.session.execute("INSERT INTO root.own(time, v) VALUES (1000, 1)");
+      await tables.write("own", "m,k=x v=2 2000\nm,k=x hidden=3 3000\nm,k=y v=4 4000");
+      expect(await latest("own.own")).toEqual(["01+00|root.own|1"]);
+      await tables.session.execute("CREATE USER latest 'a long password'");
+      await tables.session.execute("GRANT USER latest PRIVILEGES READ_TIMESERIES ON root.own.m.k:x.v");
+      const user = await tables.connect({ user: "latest", password: "a long password" });
+      expect(await latest("own.m", user)).toEqual(["02+00|root.own.m.k:x|x|2"]);
+      expect(await latest("own.m WHERE _device IN ('root.own.m.k:x', 'root.own.m.k:y')", user)).toHaveLength(1);
+      expect(await latest("own.m WHERE _device = 'root.own.m.k:y'", user)).toEqual([]);
+    });
+
+    it("cover more devices than a batch has", async () => {
+      await tables.write("lots", Array.from({ length: 5000 }, (_, at) => `m,k=${at} a=${at},z=1 ${at}`).join("\n"));
+      expect(await latest("lots.m")).toHaveLength(5000);
+    });
+  });
+
+  it("fills gaps as the manual says", async () => {
+    await tables.write("plant", "pumps,pump=p1 flow=1 1767225600000\npumps,pump=p1 flow=4 1767232800000");
+    const [, recipe = ""] =
+      /```sql\n(SELECT hour.*?)```/s.exec(readFileSync(`${PROJECT}/docs/tables.md`, "utf8")) ?? [];
+    const filled = ["2026-01-01 00:00:00+00|1", "2026-01-01 01:00:00+00|1", "2026-01-01 02:00:00+00|4"];
+    expect((await rows(recipe)).slice(0, 3)).toEqual(filled);
+  });
+
   it("presents one SELECT as a table", async () => {
     expect(await rows("SELECT * FROM ringtide('SELECT LAST v FROM root.a.m')")).toEqual([
       "1970-01-01 00:00:00+00|root.a.m.v|4.0|DOUBLE",
@@ -194,6 +265,8 @@ describe("with nanoseconds", () => {
       `2023-11-14 22:13:20+00|${second + 999n}`,
     ]);
     expect(await rows("SELECT sum(v) FROM a.m WHERE time = '2023-11-14 22:13:20'")).toEqual(["4"]);
+    const latest = "SELECT v, _time_ns FROM a.m WHERE time <= '2023-11-14 22:13:20' ORDER BY time DESC LIMIT 1";
+    expect(await rows(latest)).toEqual([`4|${second + 999n}`]);
     const days =
       "SELECT sum(v) FROM a.m WHERE time BETWEEN '1000-01-01' AND '9000-01-01' GROUP BY time::date ORDER BY 1";
     expect(await rows(days)).toEqual(["1", "14"]);

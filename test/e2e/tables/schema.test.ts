@@ -106,6 +106,40 @@ it("joins the spellings of a path, and widens mixed types", async () => {
   expect(await rows("SELECT sum(n) FROM public.mix")).toEqual(["7"]);
 });
 
+it("has the stored tags of devices in a table beside that of their points", async () => {
+  await tables.write("hall", "ovens,oven=1 a=1,z=2 1\novens,oven=2 a=3,z=4 1\novens,oven=3 a=5 1\novens a=7,z=8 1");
+  await expect(rows("TABLE hall.ovens_tags")).rejects.toMatchObject(UNKNOWN);
+  await tables.session.execute("ALTER DEVICE root.hall.ovens.oven:1 UPSERT TAGS(line='a', oven='first')");
+  await tables.session.execute("ALTER DEVICE root.hall.ovens.oven:2 UPSERT TAGS(line='a')");
+  await tables.session.execute("ALTER TIMESERIES root.hall.ovens.a UPSERT TAGS(line='b', unit='C')");
+  await tables.session.execute("ALTER TIMESERIES root.hall.ovens.z UPSERT TAGS(unit='bar')");
+  expect(await columnsOf("hall.ovens")).toBe("time,_device,oven,a,z");
+  const client = await tables.connect();
+  const notices: unknown[] = [];
+  client.on("notice", ({ message }) => notices.push(message));
+  for (const table of ["hall.ovens_tags", "ovens_tags", "hall_tags"])
+    expect(await rows(`SELECT * FROM ${table} ORDER BY 1`, client)).toEqual([
+      "root.hall.ovens,b,,",
+      "root.hall.ovens.oven:1,a,first,",
+      "root.hall.ovens.oven:2,a,2,",
+      "root.hall.ovens.oven:3,,3,",
+    ]);
+  expect(notices).toContain('the tag "unit" is NULL for 1 device whose series have different values for it');
+  const byLine = "SELECT line, sum(a) FROM hall.ovens JOIN hall.ovens_tags USING (_device) GROUP BY 1 ORDER BY 1";
+  expect(await rows(byLine)).toEqual(["a,4", "b,7", ",5"]);
+  expect((await rows(`EXPLAIN ${byLine}`)).join()).toContain("sum(`a`)");
+  const listed = "SELECT column_name FROM information_schema.columns WHERE table_name = 'ovens_tags' ORDER BY 1";
+  expect(await rows(listed, client)).toEqual(["_device", "line", "oven", "unit"]);
+
+  await tables.session.execute("CREATE USER baker 'password1'");
+  await tables.session.execute("GRANT USER baker PRIVILEGES READ_TIMESERIES ON root.hall.ovens.oven:2");
+  const baker = await tables.connect({ user: "baker", password: "password1" });
+  expect(await rows("TABLE hall.ovens_tags", baker)).toEqual(["root.hall.ovens.oven:2,a"]);
+
+  await tables.write("hall", "ovens_tags v=1 1");
+  expect(await columnsOf("ovens_tags")).toBe("time,_device,v");
+});
+
 it("lists a flat tree as one table, and serves the tables that the catalog omits", async () => {
   const devices = amount(1000, 100_000);
   for (let from = 0; from < devices; from += 1000)

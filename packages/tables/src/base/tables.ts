@@ -17,7 +17,7 @@ export interface TableName {
 }
 
 export interface Table extends TableName {
-  readonly kind: "series" | "file" | "query";
+  readonly kind: "series" | "tags" | "file" | "query";
   readonly columns: readonly TableColumn[];
 }
 
@@ -34,15 +34,20 @@ export interface TimeRange {
 /** The values that a tag or `_device` may have. `column` is an index into the table's columns. */
 export type DeviceFilter = { readonly column: number; readonly values: readonly string[] };
 
-/** `rows` and `count` are int8. `sum` is int8 for integers and float8 otherwise. `rows` ignores its column. */
+/** `rows` ignores its column. */
 export interface PartialAggregate {
   readonly function: "rows" | "count" | "sum" | "min" | "max";
   readonly column: number;
 }
 
+export function partialType(partial: PartialAggregate["function"], { type }: TableColumn): ColumnType {
+  if (partial === "min" || partial === "max") return type;
+  return partial === "sum" && !type.startsWith("int") ? "float8" : "int8";
+}
+
 /**
  * Asks for one or more rows for each device and window that has points in the scan's range, which is then exact.
- * A row's time is any instant in both its window and the range. The partials are numbered after the table's columns.
+ * A row's time is that of the first point it covers. The partials are numbered after the table's columns.
  */
 export interface Aggregation {
   /** Whole seconds, counted from 1970. Zero for one window over the whole range. */
@@ -61,6 +66,11 @@ export interface Scan {
   /** The engine needs only this many rows. */
   readonly limit?: number | undefined;
   readonly aggregation?: Aggregation;
+  /**
+   * Asks for the latest row of each device in the range, which is then exact, and for no other. With an aggregation, they
+   * are added to its rows, and their partials are NULL.
+   */
+  readonly isLatest?: boolean;
 }
 
 /** Timestamps are in microseconds, and dates in days. Each row of a text column is an index into `texts`. */

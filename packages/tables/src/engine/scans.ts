@@ -21,7 +21,7 @@ interface Cursor {
 export const SCAN_PREFIX = "ringtide_scan_";
 const MAX_SCANS = 256;
 /** These make a join buffer the file and stream the series. */
-const ESTIMATED_ROWS = { series: 10_000_000, query: 100_000, file: 1000 } as const;
+const ESTIMATED_ROWS = { series: 10_000_000, query: 100_000, tags: 10_000, file: 1000 } as const;
 
 /** DuckDB cannot drop a table function, so statements reuse them: function `i` reads `planned[i]`. */
 export class Scans {

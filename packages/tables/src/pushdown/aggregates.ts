@@ -1,7 +1,7 @@
 /* Decides whether a query block gives the same result if one table's rows are merged for each device and window. */
 
 import { argumentsOf, type Expression, type SelectNode, type TableRef, walk } from "../syntax/tree.ts";
-import { allExpressions, castType, childrenOf, functionName, isStable } from "./expressions.ts";
+import { allExpressions, castType, childrenOf, functionName, isPerRow, isStable } from "./expressions.ts";
 import { clausesOf, isPlainJoin, itemName, itemsOf, joinsOf, type Origin, type Scope, sameName } from "./scope.ts";
 import type { WindowChoice } from "./windows.ts";
 
@@ -14,6 +14,13 @@ export class NotPushed extends Error {}
 /** The calls to replace, each with the field that it reads. A count of rows has none. */
 export type AggregateCalls = Map<Expression, Origin | undefined>;
 
+/** What a block needs of a table. */
+export interface Needs {
+  /** Undefined if the latest rows are enough. */
+  readonly calls: AggregateCalls | undefined;
+  readonly isLatest: boolean;
+}
+
 export function mergesRows(block: SelectNode): boolean {
   return isGrouped(block) || block.modifiers.some((modifier) => modifier.distinct_on_targets?.length === 0);
 }
@@ -24,7 +31,13 @@ function isGrouped(block: SelectNode): boolean {
 
 function hasAggregate(expression: Expression): boolean {
   if (expression.class === "SUBQUERY") return false;
-  return AGGREGATES.has(functionName(expression)) || childrenOf(expression).some(hasAggregate);
+  return isAggregate(expression) || childrenOf(expression).some(hasAggregate);
+}
+
+function isAggregate(expression: Expression): boolean {
+  const isLast =
+    expression.class === "FUNCTION" && functionName(expression) === "last" && expression.arguments.length === 2;
+  return isLast || AGGREGATES.has(functionName(expression));
 }
 
 export class AggregateAnalysis {
@@ -33,6 +46,8 @@ export class AggregateAnalysis {
   readonly #mention: TableRef;
   readonly #window: WindowChoice;
   readonly #calls: AggregateCalls = new Map();
+  /** The aggregates that choose by the table's time: `min(time)`, `max(time)` and `last(value, time)`. */
+  readonly #byTime = new Set<string>();
 
   constructor(scope: Scope, block: SelectNode, mention: TableRef, window: WindowChoice) {
     this.#scope = scope;
@@ -42,13 +57,9 @@ export class AggregateAnalysis {
   }
 
   /** Fails with `NotPushed`. */
-  async run(): Promise<AggregateCalls> {
+  async run(): Promise<Needs> {
     const block = this.#block;
-    if (block.sample || this.#mention.sample || this.#mention.column_name_alias?.length) {
-      throw new NotPushed("the table is sampled, or its columns are renamed");
-    }
-    for (const join of joinsOf(block.from_table)) await this.#checkJoin(join);
-    for (const item of itemsOf(block.from_table)) this.#checkSubquery(item);
+    await this.#checkFrom();
     // In ORDER BY, the name of an output column hides that of a table's column.
     const isOutput = (key: Expression): boolean =>
       key.class === "COLUMN_REF" &&
@@ -58,7 +69,32 @@ export class AggregateAnalysis {
     for (const expression of childrenOf(clausesOf(block))) {
       if (!outputKeys.includes(expression)) await this.#check(expression);
     }
-    return this.#calls;
+    const isLatest = this.#byTime.has("max") || this.#byTime.has("last");
+    const needsPartials = !isLatest || this.#calls.size > 0 || this.#byTime.has("min");
+    if (needsPartials && this.#byTime.has("last")) throw new NotPushed("last is combined with other aggregates");
+    if (isLatest) this.#requireOneWindow();
+    return { calls: needsPartials ? this.#calls : undefined, isLatest };
+  }
+
+  /** Checks that FROM and these expressions treat all rows of a device in the scan's range alike. Fails with `NotPushed`. */
+  async checkPerDevice(expressions: readonly Expression[]): Promise<Needs> {
+    await this.#checkFrom();
+    for (const expression of expressions) await this.#check(expression);
+    this.#requireOneWindow();
+    return { calls: undefined, isLatest: true };
+  }
+
+  #requireOneWindow(): void {
+    if (this.#window.result.windowUs !== 0n) throw new NotPushed("last values cannot be read for several time windows");
+  }
+
+  async #checkFrom(): Promise<void> {
+    const block = this.#block;
+    if (block.sample || this.#mention.sample || this.#mention.column_name_alias?.length) {
+      throw new NotPushed("the table is sampled, or its columns are renamed");
+    }
+    for (const join of joinsOf(block.from_table)) await this.#checkJoin(join);
+    for (const item of itemsOf(block.from_table)) this.#checkSubquery(item);
   }
 
   async #checkJoin(join: TableRef<"JOIN">): Promise<void> {
@@ -117,7 +153,7 @@ export class AggregateAnalysis {
     }
     if (expression.class === "FUNCTION") {
       const name = functionName(expression);
-      if (AGGREGATES.has(name)) return this.#checkAggregate(expression, name);
+      if (isAggregate(expression)) return this.#checkAggregate(expression, name);
       // Aggregates cannot be nested, so a function around one runs after grouping.
       if (!isStable(expression) && !(name && hasAggregate(expression))) {
         throw new NotPushed(`the function ${expression.function_name} may need the table's rows`);
@@ -128,13 +164,14 @@ export class AggregateAnalysis {
 
   async #checkAggregate(aggregate: Expression<"FUNCTION">, name: string): Promise<void> {
     const [operand, second] = argumentsOf(aggregate);
-    if (second || aggregate.order_bys.orders?.length || aggregate.export_state) {
+    if ((second && name !== "last") || aggregate.order_bys.orders?.length || aggregate.export_state) {
       throw new NotPushed(`${name} has more than a plain argument`);
     }
     if (aggregate.filter) await this.#check(aggregate.filter);
     const origin = operand && this.#originOfOperand(operand);
     const isField = origin?.column.role === "field";
     const isExtreme = name === "min" || name === "max";
+    if (name === "last" || (isExtreme && origin?.column.role === "time")) return this.#checkByTime(aggregate, name);
     // These do not depend on how often a value occurs.
     if (operand && (aggregate.distinct || (isExtreme && !isField))) return this.#check(operand);
     const isLiteral = operand?.class === "CONSTANT" && operand.literal.kind !== "NULL_LITERAL";
@@ -142,6 +179,14 @@ export class AggregateAnalysis {
     const readsField = isField && (isExtreme || name === "count" || NUMBER_TYPES.has(origin.column.type));
     if (!countsRows && !readsField) throw new NotPushed(`the argument of ${name} is not a field of this table`);
     this.#calls.set(aggregate, countsRows ? undefined : origin);
+  }
+
+  #checkByTime(aggregate: Expression<"FUNCTION">, name: string): void {
+    const operands = argumentsOf(aggregate);
+    const isByTime = this.#originOfOperand(operands.at(-1) as Expression)?.column.role === "time";
+    if (!isByTime || !isPerRow(operands))
+      throw new NotPushed("last takes other arguments than a value and this table's time");
+    this.#byTime.add(name);
   }
 
   /** BI tools cast fields to the type that they already have. */

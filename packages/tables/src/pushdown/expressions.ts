@@ -48,6 +48,11 @@ function isConstant(root: Expression): boolean {
   });
 }
 
+/** Whether the expressions have one value for each row, regardless of the other rows. */
+export function isPerRow(root: unknown): boolean {
+  return allExpressions(root).every((part) => (part.class === "FUNCTION" ? isStable(part) : part.class !== "WINDOW"));
+}
+
 export function allExpressions(root: unknown): Expression[] {
   const found: Expression[] = [];
   walk(root, { expression: (expression) => void found.push(expression) });

@@ -1,6 +1,6 @@
 /* Rewrites aggregates of rows as aggregates of partial results, with the same result types. */
 
-import type { ColumnType, PartialAggregate, Table, TableColumn } from "../base/tables.ts";
+import { type PartialAggregate, partialType, type Table, type TableColumn } from "../base/tables.ts";
 import { call, cast, column, constant, type Expression, type SelectNode, walk } from "../syntax/tree.ts";
 import type { AggregateCalls } from "./aggregates.ts";
 import { functionName } from "./expressions.ts";
@@ -14,8 +14,9 @@ export function rewriteAggregates(block: SelectNode, table: Table, calls: Aggreg
   const columns = [...table.columns];
   const partials: PartialAggregate[] = [];
 
-  function merge(aggregate: Expression<"FUNCTION">, kind: PartialAggregate["function"], type: ColumnType): Expression {
+  function merge(aggregate: Expression<"FUNCTION">, kind: PartialAggregate["function"]): Expression {
     const origin = calls.get(aggregate);
+    const type = origin ? partialType(kind, origin.column) : "int8";
     const name = `partial ${kind}(${origin?.column.name ?? ""})`.padEnd(NAME_LENGTH, "_");
     if (!columns.some((other) => other.name === name)) {
       columns.push({ name, type, role: "field", key: name });
@@ -29,13 +30,13 @@ export function rewriteAggregates(block: SelectNode, table: Table, calls: Aggreg
     const name = functionName(aggregate);
     const type = calls.get(aggregate)?.column.type;
     if (!type || name === "count") {
-      const children = [merge(aggregate, type ? "count" : "rows", "int8"), constant(0)];
+      const children = [merge(aggregate, type ? "count" : "rows"), constant(0)];
       return cast({ class: "OPERATOR", type: "OPERATOR_COALESCE", alias: "", children }, "BIGINT");
     }
-    if (name === "min" || name === "max") return merge(aggregate, name, type);
-    const sum = merge(aggregate, "sum", type.startsWith("int") ? "int8" : "float8");
+    if (name === "min" || name === "max") return merge(aggregate, name);
+    const sum = merge(aggregate, "sum");
     // The sum is NULL if the count is zero.
-    return name === "sum" ? sum : call("/", cast(sum, "DOUBLE"), cast(merge(aggregate, "count", "int8"), "DOUBLE"));
+    return name === "sum" ? sum : call("/", cast(sum, "DOUBLE"), cast(merge(aggregate, "count"), "DOUBLE"));
   }
 
   walk(block, { expression: rewrite });

@@ -6,8 +6,9 @@
 import type { Scan, Table, TableColumn } from "../base/tables.ts";
 import type { Expression, QueryNode, SelectNode, TableRef } from "../syntax/tree.ts";
 import { AggregateAnalysis, mergesRows, NotPushed } from "./aggregates.ts";
-import { allExpressions, CLOCK_KEYWORD, Constants, type Evaluate, isStable } from "./expressions.ts";
+import { allExpressions, CLOCK_KEYWORD, Constants, type Evaluate, isPerRow } from "./expressions.ts";
 import { FilterAnalysis, NO_PRUNING } from "./filters.ts";
+import { precedingLatest } from "./latest.ts";
 import { rewriteAggregates } from "./partials.ts";
 import { itemsOf, Scope } from "./scope.ts";
 import { WindowChoice } from "./windows.ts";
@@ -16,7 +17,7 @@ export interface ScanPlan {
   /** The table's columns, followed by the partial aggregates. */
   readonly columns: readonly TableColumn[];
   readonly scan: Omit<Scan, "columns">;
-  /** For EXPLAIN: why the aggregates are not pushed down. */
+  /** For EXPLAIN: why the scan reads all rows. */
   readonly reason?: string;
 }
 
@@ -51,17 +52,23 @@ export async function planScans(
       const limit = mention === block.from_table ? await limitOf(block, constants) : undefined;
       const plan = { columns: table.columns, scan: { ...(prunings.get(mention) ?? NO_PRUNING), limit } };
       plans.set(mention, plan);
-      if (!canAggregate) continue;
+      const preceding = canAggregate ? undefined : await precedingLatest(block, mention, table, scope, constants);
+      if (!canAggregate && !preceding) continue;
       const isTime = (expression: Expression): boolean => scope.originOf(expression, mention)?.column.role === "time";
       const window = new WindowChoice(isTime, constants, plan.scan.range, timeZone);
+      const analysis = new AggregateAnalysis(scope, block, mention, window);
       try {
-        const calls = await new AggregateAnalysis(scope, block, mention, window).run();
+        const { calls, isLatest } = await (preceding ? analysis.checkPerDevice(preceding) : analysis.run());
+        const scan = { ...plan.scan, isLatest };
+        plans.set(mention, { ...plan, scan });
+        if (calls === undefined) continue;
         const { columns, partials } = rewriteAggregates(block, table, calls);
-        plans.set(mention, { columns, scan: { ...plan.scan, aggregation: { ...window.result, partials } } });
+        plans.set(mention, { columns, scan: { ...scan, aggregation: { ...window.result, partials } } });
         canAggregate = calls.size === 0;
       } catch (error) {
         if (!(error instanceof NotPushed)) throw error;
-        plans.set(mention, { ...plan, reason: `Aggregates are not pushed down: ${error.message}` });
+        const subject = preceding ? "Last values are not used" : "Aggregates are not pushed down";
+        plans.set(mention, { ...plan, reason: `${subject}: ${error.message}` });
       }
     }
   }
@@ -73,10 +80,8 @@ async function limitOf(block: SelectNode, constants: Constants): Promise<number 
   const [first] = block.modifiers;
   const dropsRows = block.where_clause || block.having || block.qualify || block.sample || block.from_table.sample;
   const isGrouped = block.group_sets.length > 0 || block.aggregate_handling !== "STANDARD_HANDLING";
-  const isPerRow = allExpressions(block.select_list).every((part) =>
-    part.class === "FUNCTION" ? isStable(part) : part.class !== "WINDOW",
-  );
-  if (first?.limit_type !== "ROW_COUNT" || !first.limit || dropsRows || isGrouped || !isPerRow) return undefined;
+  if (first?.limit_type !== "ROW_COUNT" || !first.limit || dropsRows || isGrouped || !isPerRow(block.select_list))
+    return undefined;
   const limit = await constants.integer(first.limit);
   const offset = first.offset ? await constants.integer(first.offset) : 0n;
   return limit && offset !== undefined && limit + offset <= MAX_LIMIT ? Number(limit + offset) : undefined;

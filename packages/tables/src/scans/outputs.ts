@@ -31,6 +31,15 @@ function runsOf(names: TextVector, rows: number): DeviceRuns {
   return { devices, ends };
 }
 
+/** A later tag of a path hides an earlier one with the same key. */
+export function pathTagsOf(device: string): ReadonlyMap<string, string> {
+  return new Map(
+    splitPath(device)
+      .map(tagOfNode)
+      .filter((tag) => tag !== undefined),
+  );
+}
+
 /** A batch of ALIGN BY DEVICE. */
 export class DeviceBatch {
   readonly rows: number;
@@ -38,8 +47,7 @@ export class DeviceBatch {
   readonly precision: Precision;
   readonly runs: DeviceRuns;
   readonly #columnsOf: (item: string) => readonly TypedColumn[];
-  /** For each device, the tag of each node of its path. */
-  #tags: readonly ReturnType<typeof tagOfNode>[][] | undefined;
+  #tags: readonly ReadonlyMap<string, string>[] | undefined;
 
   constructor(
     { rows, times, columns }: ColumnBatch,
@@ -64,8 +72,8 @@ export class DeviceBatch {
   }
 
   tag(key: string): Vector {
-    this.#tags ??= this.runs.devices.map((path) => splitPath(path).map(tagOfNode));
-    const values = this.#tags.map((tags) => tags.findLast((tag) => tag?.[0] === key)?.[1] ?? "");
+    this.#tags ??= this.runs.devices.map(pathTagsOf);
+    const values = this.#tags.map((tags) => tags.get(key) ?? "");
     return runVector(values, this.runs.ends);
   }
 }

@@ -1,12 +1,13 @@
-/* Reads a table of series with ALIGN BY DEVICE ALL AS, as rows or as partial aggregates. */
+/* Reads a table of series with ALIGN BY DEVICE ALL AS, as rows or as partial aggregates, or with SELECT LAST. */
 
 import type { ExecuteOptions, Result, Session } from "@ringtide/client";
 import { hasCode, type Precision } from "@ringtide/common";
 import { type Column, type ColumnBatch, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Batch, Scan, Table, TableColumn, TableSource } from "../base/tables.ts";
+import { latestRows } from "./latest-rows.ts";
 import { columnOutput, DeviceBatch, type Output, rowPartial, windowPartial } from "./outputs.ts";
-import { markerOf, nodeText, type Span, spansOf, statementOf } from "./statements.ts";
+import { lastStatementOf, markerOf, nodeText, type Span, spansOf, statementOf } from "./statements.ts";
 
 export interface ClusterAccess {
   readonly session: Session;
@@ -54,12 +55,18 @@ export class SeriesSource implements TableSource {
   }
 
   explain(scan: Scan): readonly string[] {
-    return this.#plan(scan).flatMap(([span, { items }]) => statementOf(this.#series, items, span, scan) ?? []);
+    return this.#plan(scan).flatMap(([span, { items }]) => {
+      const latest = scan.isLatest && lastStatementOf(this.#series, span, scan);
+      const rows = (!scan.isLatest || scan.aggregation) && statementOf(this.#series, items, span, scan);
+      return [latest, rows].filter((sql) => typeof sql === "string");
+    });
   }
 
   async *read(scan: Scan, signal: AbortSignal, notice: (text: string) => void): AsyncGenerator<Batch> {
     const reading = { scan, signal, notice };
     for (const [span, projection] of this.#plan(scan)) {
+      const hasLatest = scan.isLatest && (yield* this.#readLatest(reading, span));
+      if (hasLatest && scan.aggregation === undefined) continue;
       const rest = yield* this.#readSpan(reading, span, projection);
       if (rest === undefined) continue;
       yield* this.#readSpan(reading, { from: span.from, to: span.to }, this.#project(scan, false) as Projection, rest);
@@ -89,6 +96,22 @@ export class SeriesSource implements TableSource {
     return { outputs, items: [...new Set([firstTime ?? marker, ...outputs.flatMap(({ items }) => items)])] };
   }
 
+  /**
+   * Returns false if no device has a row. The notes of an empty SELECT LAST mix advice about paths with warnings about
+   * stale data, so an ordinary scan, which then has nothing to read, reports only the latter.
+   */
+  async *#readLatest(reading: Reading, span: Span): AsyncGenerator<Batch, boolean> {
+    const result = await this.#open(reading, (scan) => lastStatementOf(this.#series, span, scan));
+    if (result === undefined) return true;
+    let hasRows = false;
+    for await (const batch of latestRows(result, this.#series, reading.scan, this.#precision)) {
+      hasRows = true;
+      yield batch;
+    }
+    if (hasRows) for (const note of result.notes) reading.notice(note);
+    return hasRows;
+  }
+
   /** Skips the rows before `start`. Stops at a batch with an inexact aggregate, and returns its position. */
   async *#readSpan(
     reading: Reading,
@@ -96,7 +119,7 @@ export class SeriesSource implements TableSource {
     { items, outputs }: Projection,
     start?: Position,
   ): AsyncGenerator<Batch, Position | undefined> {
-    const result = await this.#open(reading, span, items);
+    const result = await this.#open(reading, (scan) => statementOf(this.#series, items, span, scan));
     if (result === undefined) return undefined;
     for (const note of result.notes) reading.notice(note);
     const places = Map.groupBy(result.columns.entries(), ([, { name }]) => items[Number(name.slice(1))]);
@@ -118,14 +141,14 @@ export class SeriesSource implements TableSource {
     return undefined;
   }
 
-  async #open(reading: Reading, span: Span, items: readonly string[]): Promise<Result | undefined> {
-    const sql = statementOf(this.#series, items, span, reading.scan);
+  async #open(reading: Reading, statementFor: (scan: Scan) => string | undefined): Promise<Result | undefined> {
+    const sql = statementFor(reading.scan);
     try {
       return sql === undefined ? undefined : await execute(this.#access, sql, reading.signal);
     } catch (error) {
       // The cluster refuses a device that FROM names and the user may not read. In a table, it just has no rows.
       if (reading.scan.filters.length === 0 || !hasCode(error, "NO_PERMISSION")) throw error;
-      return await this.#open({ ...reading, scan: { ...reading.scan, filters: [] } }, span, items);
+      return await this.#open({ ...reading, scan: { ...reading.scan, filters: [] } }, statementFor);
     }
   }
 }

@@ -55,7 +55,7 @@ export function nodeText(node: string): string {
   return node.startsWith('"') || node === "**" ? node : `\`${node}\``;
 }
 
-function pathText(path: string): string {
+export function pathText(path: string): string {
   return new PathPattern(path).nodes.map((node) => (/^[a-z_][\w:]*$/i.test(node) ? node : nodeText(node))).join(".");
 }
 
@@ -71,25 +71,31 @@ export function markerOf({ table }: SeriesTable): string {
 }
 
 /** Item i is named `c` followed by i. Returns undefined if the filters exclude all devices. */
-export function statementOf(
-  series: SeriesTable,
-  items: readonly string[],
-  span: Span,
-  { filters, limit }: Scan,
-): string | undefined {
+export function statementOf(series: SeriesTable, items: readonly string[], span: Span, scan: Scan): string | undefined {
+  const source = sourceOf(series, items.length, span, scan);
+  const select = items.map((item, at) => `${item} AS c${at}`).join(", ");
+  const clause = span.groupBy ?? (scan.limit === undefined ? "" : ` LIMIT ${scan.limit}`);
+  return source && `SELECT ${select} ${source}${clause} ALIGN BY DEVICE ALL AS ${markerOf(series)}`;
+}
+
+/** It selects all fields, because any of them can make a row the latest. Its `*` also matches the devices below. */
+export function lastStatementOf(series: SeriesTable, span: Span, scan: Scan): string | undefined {
+  const source = sourceOf(series, 1, span, scan);
+  return source && `SELECT LAST * ${source}`;
+}
+
+/** The clauses FROM and WHERE. */
+function sourceOf(series: SeriesTable, items: number, span: Span, { filters }: Scan): string | undefined {
   const listed = listedDevices(series, filters);
   if (listed?.length === 0) return undefined;
-  const isShort =
-    listed && listed.length * items.length <= MAX_PATTERNS && listed.join().length <= MAX_CONDITION_LENGTH;
+  const isShort = listed && listed.length * items <= MAX_PATTERNS && listed.join().length <= MAX_CONDITION_LENGTH;
   const from = (isShort ? listed : series.devices).map(pathText).join(", ");
   const tags = filters.flatMap((filter) => tagCondition(series, filter) ?? []);
   const conditions = tags.join().length > MAX_CONDITION_LENGTH ? [] : tags;
   if (span.from > MIN_TIME) conditions.push(`time >= ${span.from}`);
   if (span.to < MAX_TIME) conditions.push(`time <= ${span.to}`);
   const where = conditions.length === 0 ? "" : ` WHERE ${conditions.join(" AND ")}`;
-  const select = items.map((item, at) => `${item} AS c${at}`).join(", ");
-  const clause = span.groupBy ?? (limit === undefined ? "" : ` LIMIT ${limit}`);
-  return `SELECT ${select} FROM ${from}${where}${clause} ALIGN BY DEVICE ALL AS ${markerOf(series)}`;
+  return `FROM ${from}${where}`;
 }
 
 /** Returns undefined if no filter names the devices. */
@@ -99,7 +105,7 @@ function listedDevices({ table, devices }: SeriesTable, filters: Scan["filters"]
   return filter?.values.filter((path) => matchesAny(patterns, path));
 }
 
-function matchesAny(patterns: readonly PathPattern[], device: string): boolean {
+export function matchesAny(patterns: readonly PathPattern[], device: string): boolean {
   try {
     // A device's path leaves room for a measurement.
     const nodes = splitPath(`${device}.s`).slice(0, -1);

@@ -2,13 +2,14 @@ import type { Session } from "@ringtide/client";
 import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
-import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
+import { distinctNames, isValidName, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
 import type { FileTables } from "../files/file-tables.ts";
 import { openQuery } from "../scans/query-source.ts";
 import { type ClusterAccess, execute, SeriesSource } from "../scans/series-source.ts";
 import { nodeText } from "../scans/statements.ts";
+import { TAGS_SUFFIX, TagsSource, tagsTable } from "../scans/tags-source.ts";
 import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./measurements.ts";
 
 const MAX_MEASUREMENTS = 200;
@@ -53,19 +54,30 @@ export class Schema {
     const files = await this.#options.files.list();
     const { databases, schemas } = this.#recentListing() ?? (await this.#readListing(signal));
     const tables: Table[] = [];
+    const tagTables: Table[] = [];
     const notices = [...files.notices];
     const add = (schema: string, measurements: ReadonlyMap<string, Measurement | undefined>): void => {
       const all = Array.from(measurements.values());
-      for (const [at, name] of distinctNames(Array.from(measurements.keys())).entries()) {
+      const names = distinctNames(Array.from(measurements.keys()));
+      const taken = new Set(names.map((name) => name.toLowerCase()));
+      for (const [at, name] of names.entries()) {
         const series = all[at] && this.#describe({ schema, name }, all[at]);
         if (series !== undefined) tables.push(series.table);
         else if (all[at] !== undefined) notices.push(tooWide({ schema, name }).message);
+        if (series === undefined || series.storedTags.size === 0) continue;
+        const tags = tagsTable(series);
+        if (tags && isValidName(tags.name) && !taken.has(tags.name.toLowerCase())) tagTables.push(tags);
+        else
+          notices.push(
+            `the catalog omits the stored tags of "${schema}.${name}": their table's name is taken or too long, or it is too wide`,
+          );
       }
     };
     add("public", new Map(Array.from(databases, ([name, { whole }]) => [name, whole])));
     for (const [at, { measurements }] of Array.from(databases.values()).entries())
       if (measurements !== undefined) add(schemas[at] as string, measurements);
       else notices.push(`schema "${schemas[at]}" has too many tables for the catalog, but they can still be queried`);
+    tables.push(...tagTables);
     const room = Math.max(0, MAX_TABLES - files.tables.length);
     if (tables.length + files.tables.length > MAX_TABLES || databases.size > MAX_TABLES)
       notices.unshift(`the catalog lists only ${MAX_TABLES} tables, but the others can still be queried`);
@@ -92,7 +104,11 @@ export class Schema {
     let source = await this.#search(schemas?.slice(0, 1) ?? ["public"], name, undefined, signal);
     const recent = this.#recentListing();
     if (recent !== undefined) source ??= await this.#search(schemas, name, recent, signal);
-    source ??= await this.#search(schemas, name, await this.#readListing(signal), signal);
+    if (source !== undefined) return source;
+    const listing = await this.#readListing(signal);
+    // Any other table of that name takes precedence over one of stored tags.
+    source =
+      (await this.#search(schemas, name, listing, signal)) ?? (await this.#searchTags(schemas, name, listing, signal));
     if (source !== undefined) return source;
     const shown = schema === undefined ? name : `${schema}.${name}`;
     const hint = /^root\./i.test(shown) ? `To read a path, write FROM ringtide('SELECT * FROM ${shown}').` : undefined;
@@ -107,13 +123,29 @@ export class Schema {
   ): Promise<TableSource | undefined> {
     for (const schema of schemas ?? ["public", ...(listing?.schemas ?? []), "files"]) {
       const isFile = schema.toLowerCase() === "files";
-      const source = await (isFile ? this.#options.files.find(name) : this.#find({ schema, name }, listing, signal));
+      const series = isFile ? undefined : await this.#find({ schema, name }, listing, signal);
+      const source = isFile ? await this.#options.files.find(name) : series && new SeriesSource(this.#options, series);
       if (source !== undefined) return source;
     }
     return undefined;
   }
 
-  async #find(table: TableName, listing: Listing | undefined, signal: AbortSignal): Promise<TableSource | undefined> {
+  async #searchTags(
+    schemas: readonly string[] | undefined,
+    name: string,
+    listing: Listing,
+    signal: AbortSignal,
+  ): Promise<TableSource | undefined> {
+    if (!name.toLowerCase().endsWith(TAGS_SUFFIX)) return undefined;
+    for (const schema of schemas ?? ["public", ...listing.schemas]) {
+      const series = await this.#find({ schema, name: name.slice(0, -TAGS_SUFFIX.length) }, listing, signal);
+      const table = series && tagsTable(series);
+      if (series && table) return new TagsSource(this.#options, series, table);
+    }
+    return undefined;
+  }
+
+  async #find(table: TableName, listing: Listing | undefined, signal: AbortSignal): Promise<SeriesTable | undefined> {
     const isPublic = table.schema.toLowerCase() === "public";
     const written = isPublic ? table.name : table.schema;
     const databaseName = listing
@@ -131,7 +163,7 @@ export class Schema {
       return undefined;
     const series = this.#describe(table, found);
     if (series === undefined) throw tooWide(table);
-    return new SeriesSource(this.#options, series);
+    return series;
   }
 
   #describe(name: TableName, measurement: Measurement): SeriesTable | undefined {

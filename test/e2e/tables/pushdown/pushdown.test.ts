@@ -37,6 +37,8 @@ test.each([
   ["time::date", 86_400],
   ["time_bucket('15 minutes', time)", 900],
   ["time_bucket(interval '1 day', time, 'Asia/Kathmandu')", 900],
+  ["time_bucket('6 hours', time, 'Europe/Berlin')", 3600],
+  ["time_bucket('15 minutes', time, 'Australia/Lord_Howe')", 900],
   ["date_bin('1 hour', time, '2001-01-01 00:10Z')", 600],
   ["date_trunc('day', time, 'Europe/Berlin')", 3600],
   ["floor(extract(epoch FROM time) / 300) * 300", 300],
@@ -50,6 +52,8 @@ test.each([
 
 test.each([
   "SELECT DISTINCT site FROM pumps",
+  "SELECT time::date, min(time) FROM pumps GROUP BY 1",
+  "SELECT site, min(time), max(time), count(*), count(state), avg(heat), sum(total), max(flow) FROM pumps GROUP BY 1",
   "SELECT count(*), count(flow), avg(flow) FROM pumps WHERE time > now()",
   "SELECT maker, round(avg(flow)::numeric, 2), sum(starts) / count(*) FROM pumps LEFT JOIN assets USING (pump) GROUP BY 1",
   "SELECT site, rank() OVER (ORDER BY sum(flow::numeric)) FROM plant.pumps GROUP BY plant.pumps.site",
@@ -64,7 +68,10 @@ test.each([
 
 test.each([
   ["SELECT count(*) FROM pumps WHERE flow > 1", '"flow" is used'],
-  ["SELECT max(time) FROM pumps", '"time" is used'],
+  ["SELECT max(time) FROM pumps GROUP BY time::date", "several time windows"],
+  ["SELECT max(time + interval '1 hour') FROM pumps", '"time" is used'],
+  ["SELECT last(flow, time), count(*) FROM pumps GROUP BY _device", "other aggregates"],
+  ["SELECT last(flow, -epoch(time)) FROM pumps GROUP BY _device", "other arguments"],
   ["SELECT count(*), length(string_agg(pump, '')) FROM pumps", "string_agg"],
   ["SELECT count(*) FROM pumps WHERE random() < 2", "random"],
   ["SELECT sum(power), max(heat) FROM pumps JOIN assets USING (pump)", "argument of sum"],
@@ -93,6 +100,50 @@ test.each([
   ["SELECT * FROM (SELECT site, count(*) FROM pumps GROUP BY 1) t WHERE site = 'north'", "TAGS", 1],
 ])("%s pushes %s into %i scans", async (sql, condition, scans) => {
   expect((await checkedPlan(sql)).split(condition)).toHaveLength(scans + 1);
+});
+
+const LATEST = "ORDER BY time DESC, _device LIMIT 1";
+
+test.each([
+  "SELECT max(time) FROM pumps",
+  "SELECT now() - max(time) > '1 day' FROM pumps WHERE time < '2024-10-27 01:00Z' AND site = 'north'",
+  "SELECT max(time) FROM pumps WHERE time > now()",
+  "SELECT pump, max(time) FROM pumps GROUP BY ROLLUP (pump) HAVING max(time) > '2000-01-01'",
+  "SELECT _device, last(flow, time), last(upper(state), time) FROM pumps WHERE time <= '2024-03-10 07:00Z' GROUP BY 1",
+  "SELECT maker, max(time) FROM pumps LEFT JOIN assets USING (pump) GROUP BY 1",
+  `SELECT * FROM pumps ${LATEST}`,
+  `SELECT * FROM pumps WHERE pump <> 'p1' AND time BETWEEN '1971-01-01' AND '2011-01-01' ${LATEST}`,
+  "SELECT time AS t, flow FROM pumps ORDER BY t DESC NULLS LAST, flow LIMIT 1",
+  "SELECT heat, time FROM pumps WHERE _device = 'root.plant.pumps' ORDER BY 2 DESC LIMIT 1",
+  "SELECT DISTINCT ON (pump) * FROM pumps ORDER BY pump, time DESC, _device",
+  "SELECT DISTINCT ON (1, 2) pump, upper(site), total FROM pumps ORDER BY 1, 2, time DESC LIMIT 3",
+  "SELECT DISTINCT ON (maker) maker, time FROM pumps JOIN assets USING (pump) ORDER BY maker, time DESC",
+  `SELECT a.*, l.heat FROM assets a, LATERAL (SELECT heat FROM pumps p WHERE p.pump = a.pump ${LATEST}) l`,
+])("last values answer %s", async (sql) => {
+  const plan = await checkedPlan(sql);
+  expect(plan).toContain("SELECT LAST");
+  expect(plan).not.toContain("ALIGN BY");
+});
+
+test.each([
+  `SELECT * FROM pumps WHERE flow > 70 ${LATEST}`,
+  `SELECT flow AS f FROM pumps WHERE f > 70 ${LATEST}`,
+  `SELECT * FROM pumps WHERE time < '1971-01-01' OR site = 'none' ${LATEST}`,
+  `SELECT * FROM pumps WHERE time::date < '2024-10-27' ${LATEST}`,
+  `SELECT * FROM pumps ${LATEST} OFFSET 9`,
+  `SELECT count(*) OVER () FROM pumps ${LATEST}`,
+  `SELECT starts AS time FROM pumps ${LATEST}`,
+  `SELECT * REPLACE (starts AS time) FROM pumps ${LATEST}`,
+  "SELECT * FROM pumps ORDER BY time DESC, _device LIMIT 9",
+  "SELECT * FROM pumps ORDER BY time, _device LIMIT 1",
+  "SELECT * FROM pumps ORDER BY heat, time DESC, _device LIMIT 1",
+  "SELECT DISTINCT ON (state) * FROM pumps ORDER BY state, time DESC, _device",
+  "SELECT DISTINCT ON (time::date) * FROM pumps ORDER BY time::date, time DESC, _device",
+  "SELECT p.time FROM pumps p JOIN assets ON power = starts ORDER BY time DESC LIMIT 1",
+  "SELECT max(time) FILTER (WHERE flow > 70) FROM pumps",
+  "SELECT max(time), stddev(starts) FROM pumps",
+])("last values cannot answer %s", async (sql) => {
+  expect(await checkedPlan(sql)).not.toContain("SELECT LAST");
 });
 
 test("the dialect's notice about an aggregate reaches the client", async () => {

@@ -23,6 +23,10 @@ export class RandomQuery {
     this.sql = this.#oneOf(
       ...Array.from({ length: 6 }, () => grouped),
       () => `SELECT DISTINCT ${[...keys, "p.site"]} ${rows}`,
+      () =>
+        `SELECT DISTINCT ON (p.site) p.time, p._device, p.flow, p.state ${rows} ORDER BY p.site, p.time DESC, p._device`,
+      () => `SELECT p.time, p._device, p.flow, p.state ${rows} ORDER BY p.time DESC NULLS LAST, p._device LIMIT 1`,
+      () => `SELECT p.pump, max(p.time)${this.#oneOf("", ", min(p.time)", ", count(*)")} ${rows} GROUP BY 1`,
       () => `SELECT p.time, p.pump, ${names.at(-1)}.flow ${rows}`,
     );
   }
