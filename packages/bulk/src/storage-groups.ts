@@ -1,8 +1,8 @@
-import type { Session } from "@ringtide/client";
 import { hasCode } from "@ringtide/common";
+import type { ImportSession } from "./import-session.ts";
 
 /** Lists the storage groups, or none if the user may not list them. */
-export async function storageGroupsOf(session: Session): Promise<readonly string[]> {
+export async function storageGroupsOf(session: ImportSession): Promise<readonly string[]> {
   try {
     return (await (await session.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => String(values[0]));
   } catch (error) {

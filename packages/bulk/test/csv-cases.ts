@@ -120,6 +120,17 @@ export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
     says: ['--time-column "Date,Sunrise"'],
   },
   "a clock under an unknown header": timed("Date,Kl", "2026-03-13,8:00", "2026-03-13,9:00"),
+  ...Object.fromEntries(
+    ["From (date),From (time)", "Van datum,Van tijdstip", "ReadingDate,ReadingTime"].map((header) => [
+      `one row a day under ${header}`,
+      timed(header, "2026-03-13,06:00", "2026-03-14,06:00", {
+        points: at(["2026-03-13T06:00", 1], ["2026-03-14T06:00", 2]),
+      }),
+    ]),
+  ),
+  "seconds since 1970, as the header says": timed("Time (sec)", "1773388800", "1773392400", {
+    says: ["times are read as s since 1970"],
+  }),
   "a time without a header": timed("", T0, T1, { says: ["the time is taken from column 1"] }),
   "no year": timed("Month,Day,Hour", "3,13,8", "3,13,9", { advice: ["--year 2026"] }),
   "parts with unknown names": timed("a,b,c,d", "2026,3,13,8", "2026,3,13,9", {
@@ -159,6 +170,8 @@ const OCTOBER_POINTS = {
     (one) => `2026-10-${one}`,
   ),
 };
+
+const INTERLEAVED = [0, 1, 3, 2, 4, 5].map((i) => OCTOBER[i]);
 
 export const REPEATED_TIMES: Readonly<Record<string, Case>> = {
   "one row for each tag": {
@@ -239,6 +252,25 @@ export const REPEATED_TIMES: Readonly<Record<string, Case>> = {
     flags: "-tz Europe/Berlin",
     points: OCTOBER_POINTS,
   },
+  "the repeated hour, interleaved": {
+    file: `Zeit;v\n${INTERLEAVED.join("\n")}`,
+    advice: ["--zone Europe/Berlin"],
+    points: OCTOBER_POINTS,
+    says: ["two rows in succession"],
+  },
+  "the repeated hour, interleaved, with the newest row first": {
+    file: `Zeit;v\n${INTERLEAVED.toReversed().join("\n")}`,
+    flags: "-tz Europe/Berlin",
+    points: OCTOBER_POINTS,
+  },
+  "the repeated hour of two registers, interleaved": {
+    file: `From (date);From (time);Register;v\n${INTERLEAVED.flatMap((row = "") =>
+      ["in", "out"].map((register) => row.replace(" ", ";").replace(/;\d$/, (v) => `;${register}${v}\n`)),
+    ).join("")}`,
+    flags: "--device-column Register",
+    advice: ["--zone Europe/Berlin"],
+    points: { "in.v": OCTOBER_POINTS.v, "out.v": OCTOBER_POINTS.v },
+  },
   "the repeated hour of two stations": {
     file: `Time,Device,v\n${["a,1", "b,2", "a,3", "b,4"].map((rest) => `2026-11-01 01:00,${rest}\n`).join("")}`,
     flags: "-tz America/New_York",
@@ -262,7 +294,16 @@ export const VALUES: Readonly<Record<string, Case>> = {
     advice: ["--null Bad"],
     says: ["'Bad' in 1 field", "imported 2 rows of FILE; without values: 1 row"],
   }),
-  "more marks than numbers": valued(["---", "---", "---", "7"], [null, null, null, 7], { advice: ["--null ---"] }),
+  "more marks than numbers": valued(["---", "---", "---", "7"], [null, null, null, 7], {
+    says: ["read as null: '---' in 3 fields"],
+  }),
+  "the errors of a spreadsheet": valued(["1,5", "#DIV/0!", "#-1"], [1.5, null, null]),
+  "a mark beside a word": valued(["1.5", "-", "off", "2"], [1.5, null, null, 2], { advice: ["--null - --null off"] }),
+  "a column of marks beside numbers with marks": {
+    file: `Time,v,w\n${T0},1,-\n${T1},2,-\n2026-03-14,-,-\n`,
+    points: V,
+  },
+  "a column of failed calculations": { file: `Time,v,w\n${T0},1,1.#QNAN\n${T1},2,-1.#IND00\n`, points: V },
   "a word among decimal commas": valued(["1,5", "I/O Timeout"], [1.5, null], { advice: ['--null "I/O Timeout"'] }),
   "words that are meant": valued(["1", "off"], ["'1'", "'off'"], { advice: ["--type v=TEXT"] }),
   "limits of detection": valued(["1.5", "<0.5", "2.5"], ["'1.5'", "'<0.5'", "'2.5'"], { advice: ["--type v=TEXT"] }),
@@ -340,6 +381,36 @@ export const FORMS: Readonly<Record<string, Case>> = {
     points: { a: V.v },
   },
   "a header twice": timed("Time,v", `${T0},1`, `${T1},2`, { advice: ["--name-columns"], points: { ...V, v_2: V.v } }),
+  "a few headers twice": timed("Time,w,v", `${T0},1,1`, `${T1},2,2`, {
+    points: { ...V, w: V.v, v_2: V.v },
+    says: ["repeated column headers get a number: 'v_2'"],
+  }),
+  "names above rows of kinds and units": {
+    file: `,S1,S1,S1\n,v,w,x\n,Analog,Analog,Analog\nDD.MM.YYYY,[W],[W],[V]\n${T0},1,1,1\n${T1},2,2,2\n`,
+    points: { ...V, w: V.v, x: V.v },
+  },
+  "a preamble as wide as the data": {
+    file: `Kind,Electric,,\nMeter,7,,\nStart,2026-03-13,,\nRead at,v,w,x\n${T0},1,1,1\n${T1},2,2,2\n`,
+    points: { ...V, w: V.v, x: V.v },
+  },
+  "a chosen header line": {
+    file: `Time,Channel 1\nRead at,v\n${T0},1\n${T1},2\n`,
+    flags: "--header-line 2",
+    points: V,
+  },
+  "a chosen header line far down": {
+    file: `${"# a note, of many\n".repeat(1500)}Time,v\n${T0},1\n${T1},2\n`,
+    flags: "--header-line 1501",
+    points: V,
+  },
+  "a chosen header line with other names": {
+    file: `1,2\nx,y\n${T0},1\n${T1},2\n`,
+    flags: "--header-line 2 --header Time,v",
+    points: V,
+  },
+  "summer time in the header": timed("Date-Time (PDT)", "2026-03-13 01:00", "2026-03-13 02:00", {
+    says: ["the header's time zone, -07:00"],
+  }),
   "values without a header": timed("Time,", `${T0},1`, `${T1},2`, {
     advice: ["--name-columns"],
     points: { ...V, column_2: V.v },
@@ -382,6 +453,7 @@ export const UNCHANGED: Readonly<Record<string, Case>> = {
     points: at(["1968-01-01T00:00", 1], ["1969-01-01T00:00", 2], ["1970-01-01T00:00", 3], [T0, 4]),
   },
   "notes with a number": valued(["door open", "12", "checked"], ["'door open'", "'12'", "'checked'"]),
+  "marks without numbers": valued(["-", "*"], ["'-'", "'*'"]),
   codes: valued(["007", "12", "15"], ["'007'", "'12'", "'15'"]),
   "labels that look like units": valued(["4A", "5A"], ["'4A'", "'5A'"]),
   "identifiers among numbers": valued(["12", "A7", "15"], ["'12'", "'A7'", "'15'"]),

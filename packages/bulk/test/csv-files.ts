@@ -33,11 +33,11 @@ export class CsvFile {
   readonly path: string;
   readonly device: string;
 
-  constructor(session: Session, directory: string, content: string, parent = "root.csv") {
+  constructor(session: Session, directory: string, content: string | Uint8Array, parent = "root.csv") {
     this.device = `${parent}.f${files++}`;
     this.#session = session;
     this.path = join(mkdtempSync(join(directory, "file-")), "in.csv");
-    writeFileSync(this.path, content.replaceAll("DEVICE", this.device));
+    writeFileSync(this.path, typeof content === "string" ? content.replaceAll("DEVICE", this.device) : content);
   }
 
   /** `flags` as typed in a shell. They may name the device as DEVICE. */
@@ -50,12 +50,24 @@ export class CsvFile {
     const progress = new Recorded();
     const parts = { session: this.#session, progress, signal: new AbortController().signal };
     try {
-      const { summary, isWhole } = await importFile(path, { ...parts, options: readOptionsOf(parsed) });
-      return { end: isWhole ? "whole" : "partial", said: (progress.text + summary).replaceAll(this.path, "FILE") };
+      const { preview = [], summary, isWhole } = await importFile(path, { ...parts, options: readOptionsOf(parsed) });
+      const said = progress.text + [...preview, summary].join("\n");
+      return { end: isWhole ? "whole" : "partial", said: said.replaceAll(this.path, "FILE") };
     } catch (error) {
       const { code, message } = asRingtideError(error);
       return { end: code, said: (progress.text + message).replaceAll(this.path, "FILE") };
     }
+  }
+
+  /** The attribute `unit` of each series that has one. */
+  async units(): Promise<Readonly<Record<string, string>>> {
+    const result = await this.#session.execute(`SHOW TIMESERIES ${this.device}`);
+    const at = result.columns.findIndex(({ name }) => name === "attributes");
+    const pairs = (await result.toArray()).map(({ values }) => {
+      const { unit } = JSON.parse(String(values[at] ?? "{}")) as { unit?: string };
+      return [String(values[0]).slice(this.device.length + 1), unit];
+    });
+    return Object.fromEntries(pairs.filter(([, unit]) => unit !== undefined));
   }
 
   async points(): Promise<Points> {

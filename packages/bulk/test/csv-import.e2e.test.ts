@@ -1,4 +1,5 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FORMS, REPEATED_TIMES, TIME_COLUMNS, UNCHANGED, VALUES } from "./csv-cases.ts";
@@ -78,6 +79,8 @@ it.each([
     "",
     /part of the time.*If it identifies .* --device-column x/,
   ],
+  [`Time,v\n\n${T0},1\n`, "--header-line 2", /line 2 is empty/],
+  [`Time,v\n${T0},1\n`, "--sheet Data", /--sheet does not apply to a CSV file/],
   ["Date,Time\n2026-03-13,08:00\n", "", /no value column/],
 ])("stops at %j with '%s', and names no flag that would give wrong data", async (content, flags, message) => {
   const csv = fileOf(content);
@@ -95,6 +98,7 @@ it.each([
   [`"date","n(INT32)"\n"1","${T0}",1\n"2","${T1}",two\n`, ""],
   [`Time,n(INT32)\nUTC+1,W\n${T1},1\n2026-03-13T10:00,two\n`, ""],
   [`${T0};1\n${T1};two\n`, "--header Time,n(INT32)"],
+  [`Time,a\nRead at,n(INT32)\n${T0},1\n${T1},two\n`, "--header-line 2"],
   ["x,n(INT32)\n2026031308,1\n2026031309,two\n", "--time-column 1 --time-format yyyyMMddHH"],
 ])("reads the corrected rejected rows of %j as it has read the whole file", async (content, flags) => {
   const csv = fileOf(content);
@@ -158,6 +162,61 @@ it("counts the rows that a TTL hides", async () => {
   await csv.import();
   await node.session.execute(`SET TTL TO ${csv.device} 86400000`);
   expect(await csv.import()).toEqual({ end: "whole", said: expect.stringContaining("; already expired: 2 rows") });
+  expect((await csv.import("--preview")).said).toContain("; already expired: 2 rows");
+});
+
+it("rejects a repeated hour in which only some times have two rows", async () => {
+  const times = ["01:30", "02:00", "02:00", "02:15", "02:30", "02:30", "03:00"];
+  const csv = fileOf(`Time,v\n${times.map((time, i) => `2026-10-25 ${time},${i}\n`).join("")}`);
+  expect((await csv.import("-tz Europe/Berlin")).said).toContain("imported 2 rows of FILE; rejected: 5 rows");
+});
+
+describe("units", () => {
+  it.each([
+    [`Time,Power (kW),Flow [l/s]\n${T0},1,2\n`, "", { '"Power (kW)"': "kW", '"Flow [l/s]"': "l/s" }],
+    [`Time,v,w,x\nTS,Volts,W/m^2,\n,Avg,Avg,Avg\n${T0},1,2,3\n`, "", { v: "Volts", w: "W/m^2" }],
+    [`Time,v\n${T0},21.5 °C\n`, "", { v: "°C" }],
+    [`Time,Energy Wh (A),Current (A)\n${T0},1,2\n`, "", { '"Energy Wh (A)"': "Wh", '"Current (A)"': "A" }],
+    [`Time,Voltage (A),Wind (Avg),Temp (min),Price per kWh,State (%)\n${T0},1,2,3,4,on\n`, "", {}],
+    [`Time,Tag,Value,Unit\n${T0},a,1,bar\n${T0},b,2,kWh\n`, "--measurement-column Tag", { a: "bar", b: "kWh" }],
+    [`Time,Device,v,Unit\n${T0},a,1,bar\n${T0},b,2,kWh\n`, "", {}],
+  ])("of %j become the attribute unit", async (content, flags, units) => {
+    const csv = fileOf(content);
+    const { end, said } = await csv.import(flags);
+    expect([end, await csv.units()], said).toEqual(["whole", units]);
+  });
+
+  it("never replace that of a series, and the preview and the import name the difference", async () => {
+    const csv = fileOf(`Time,v,w\n,kW,kW\n${T0},1,2\n`);
+    await node.session.execute(`CREATE TIMESERIES ${csv.device}.v DOUBLE ATTRIBUTES(unit='W')`);
+    for (const flags of ["--preview", ""])
+      expect((await csv.import(flags)).said).toContain(`${csv.device}.v (W in the cluster, kW in the file)`);
+    expect(await csv.units()).toEqual({ v: "W", w: "kW" });
+  });
+
+  it("do not stop the import of a device with a template", async () => {
+    const csv = fileOf(`Time,v\n,kW\n${T0},1\n`);
+    await node.session.execute("CREATE SCHEMA TEMPLATE with_units (v DOUBLE)");
+    await node.session.execute(`SET SCHEMA TEMPLATE with_units TO ${csv.device}`);
+    const { end, said } = await csv.import();
+    expect([end, await csv.units()], said).toEqual(["whole", { v: "kW" }]);
+  });
+});
+
+it("a preview has the series, the range and the warnings of the import, and writes nothing", async () => {
+  const csv = fileOf(`Time,v (kW),note\n${T0},1.5,a\n${T1},-9999,\n2026-03-13T10:00,2,b\nSum,3,\n`);
+  const preview = await csv.import("--preview -tz +01:00");
+  expect([preview.end, await csv.points(), readdirSync(dirname(csv.path))]).toEqual(["partial", {}, ["in.csv"]]);
+  expect(preview.said.replaceAll(csv.device, "D").replaceAll(/ +/g, " ").split("\n")).toEqual([
+    "rejected: FILE: line 5: 'Sum' is not a valid time",
+    expect.stringMatching(/-9999 is stored as a number .* If it means null, import with --null/),
+    "series type unit values first last",
+    'D."v (kW)" DOUBLE kW 3 1.5 2',
+    "D.note TEXT 2 a b",
+    "from 2026-03-13T08:00:00.000+01:00 to 2026-03-13T10:00:00.000+01:00",
+    "nothing was written; would import 3 rows of FILE; rejected: 1 row",
+  ]);
+  expect((await csv.import("-tz +01:00")).said).toContain("imported 3 rows of FILE; rejected: 1 row");
 });
 
 it("refuses more columns than its limit, and imports more than a block has", async () => {

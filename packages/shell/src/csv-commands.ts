@@ -32,8 +32,10 @@ export async function runCsvCommand(
   const progress = new Progress();
   try {
     if (kind === "import") {
-      const { summary } = await importFile(path, { session, options: optionsOf(rest, options), progress, signal });
-      return progress.say(summary);
+      const parts = { session, options: optionsOf(rest, options), progress, signal };
+      const { preview = [], summary } = await importFile(path, parts);
+      for (const line of [...preview, summary]) progress.say(line);
+      return;
     }
     await exportTo(path, rest, options, { session, progress, signal });
   } catch (error) {

@@ -203,7 +203,9 @@ it.each(["SIGINT", "SIGKILL"] as const)("resumes after %s, and saves each reject
   if (signal === "SIGINT")
     expect([stopped.code, stopped.err]).toEqual([
       130,
-      expect.stringContaining("long.csv stopped; run the same command again"),
+      expect.stringMatching(
+        /long.csv stopped; run the same command again.* Stored so far: [\d,]+ rows, up to line \d+/,
+      ),
     ]);
   const { out, err } = await run("import-csv.sh", "long.csv");
   expect(err).toContain("resuming after line");

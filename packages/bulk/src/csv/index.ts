@@ -1,6 +1,7 @@
 export { isMissing, plainNumber } from "./columns/numbers.ts";
 export { exportRows, type Running, requireQuery } from "./export.ts";
-export { BATCH_FIELDS, importFile } from "./import.ts";
+export { importFile } from "./import.ts";
+export { BATCH_FIELDS } from "./ingest/last-pass.ts";
 export { REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
 export { withOwnNames } from "./iotdb-flags.ts";
 export type { ReadOptions } from "./options.ts";

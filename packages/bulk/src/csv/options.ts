@@ -10,6 +10,12 @@ export type ValueKind = "boolean" | "int" | "long" | "double";
 export interface ReadOptions {
   /** The file is an asset list: it has devices and their tags instead of points. */
   readonly tags?: true;
+  /** Show what would be stored, and write nothing. */
+  readonly preview?: true | undefined;
+  /** The file to read in a ZIP archive. */
+  readonly entry?: string | undefined;
+  /** The sheet to read in a workbook. */
+  readonly sheet?: string | undefined;
   /** The device, for headers that are not paths. */
   readonly into?: string | undefined;
   /** An InfluxDB database, or `database/policy`, in place of `into`. */
@@ -23,6 +29,8 @@ export interface ReadOptions {
   readonly quotes?: Quotes | undefined;
   /** Comma-separated column names that replace the file's header. */
   readonly header?: string | undefined;
+  /** The number of the header's line, starting at 1. */
+  readonly headerLine?: number | undefined;
   /** Generate names for columns with an empty or duplicate header. */
   readonly nameColumns?: true | undefined;
   readonly skipped?: readonly string[] | undefined;

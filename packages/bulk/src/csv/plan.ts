@@ -1,4 +1,4 @@
-import { counted, type Precision } from "@ringtide/common";
+import { counted, listed, type Precision } from "@ringtide/common";
 import { isFixedOffset } from "@ringtide/sql";
 import { RowOrder } from "./checks/row-order.ts";
 import { keyOf, type Titles, titlesOf } from "./columns/column-headers.ts";
@@ -20,7 +20,7 @@ import { type CsvRecord, isBlank, recordsOf } from "./parsing/records.ts";
 import { ambiguous, encodingOf, type TextFile, unreadable } from "./parsing/text-file.ts";
 import { doubtfulPart, namesClock, positionsOf } from "./times/time-columns.ts";
 import { type TimeForm, TimeReader } from "./times/time-reader.ts";
-import { TimeSurvey } from "./times/time-survey.ts";
+import { isLikelyUnixTime, TimeSurvey } from "./times/time-survey.ts";
 import { zoneInHeader } from "./times/zones.ts";
 
 /* The first pass over a file. It makes all decisions that apply to every row, before any row is written. */
@@ -39,14 +39,23 @@ export interface Plan extends Titles {
   readonly rows: number;
   /** The timestamps of each series strictly increase, so there are no duplicates. */
   readonly isAscending: boolean;
-  /** Some dates have no offset, and no time zone is known. */
-  readonly assumesUtc: boolean;
+  /** The time zone of dates without an offset, if there are any and neither the user nor the file names it. */
+  readonly assumedZone: string | undefined;
   /** The formats detected in the entire file, which its rejected rows alone may not reveal. */
   readonly decided: Decided;
 }
 
+/** Unlike options, these apply only to a file that does not say otherwise. */
+export interface Defaults {
+  readonly into?: string;
+  readonly zone?: string;
+}
+
 export interface PlanParts {
   readonly options: ReadOptions;
+  readonly defaults?: Defaults | undefined;
+  /** The location of the text, if that is not the file's name. */
+  readonly storedAt?: string;
   readonly precision: Precision;
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
@@ -57,11 +66,14 @@ export interface PlanParts {
 /** Importing again with other flags does not replace the rows that were misread. */
 export const REDO = "delete the imported rows and import again with";
 
-export async function textFileOf(path: string, { options, signal, say }: PlanParts): Promise<TextFile> {
-  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal);
+export async function textFileOf(
+  path: string,
+  { options, signal, say, storedAt = path }: PlanParts,
+): Promise<TextFile> {
+  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal, storedAt);
   if (isGuessed)
     say(`${path}: the file is not UTF-8, so it is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
-  return { path, encoding, signal };
+  return { path, storedAt, encoding, signal };
 }
 
 /** Rejects with CSV_UNREADABLE or CSV_AMBIGUOUS if the file cannot be imported with these options. */
@@ -77,6 +89,7 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<Plan> {
   const before = hasReasons(layout) ? decidedIn(layout.titles.fields) : undefined;
   const options = {
     ...parts.options,
+    unit: parts.options.unit ?? timeUnitInHeader(layout, parts, say),
     dates: parts.options.dates ?? before?.dates,
     decimal: parts.options.decimal ?? before?.decimal,
     zone: parts.options.zone ?? before?.zone ?? zone?.zone,
@@ -103,18 +116,17 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<Plan> {
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
   const columnsByMeasurement = survey.values.columns();
   const columns = [...columnsByMeasurement.values()].flat();
-  const { date: _, clock, zone: __, ...otherRoles } = layout.time.roles;
-  const isGuessedClock = clock !== undefined && !namesClock(layout.titles.fields[clock]?.trim() ?? "");
+  const needsZone = hasLocalTimes || options.dates === "spreadsheet";
+  const assumedZone = options.zone === undefined && needsZone ? (parts.defaults?.zone ?? "UTC") : undefined;
+  options.zone ??= needsZone || options.start !== undefined ? parts.defaults?.zone : undefined;
   const decided = {
     dates: times.isOrderKnown ? times.order : undefined,
     decimal: survey.values.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
     zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
-    roles:
-      isGuessedClock || Object.values(otherRoles).some((at) => at !== undefined) ? shiftedRoles(layout) : undefined,
+    roles: decidedRoles(layout),
   } as const;
-  const assumesUtc = options.zone === undefined && (hasLocalTimes || options.dates === "spreadsheet");
   const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
-  return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumesUtc, decided };
+  return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumedZone, decided };
 }
 
 /** Joins the headers and units of the time columns. */
@@ -129,8 +141,27 @@ function orderIn(heading: string): DateOrder | undefined {
   return /yy[-/.]mm[-/.]dd/i.test(heading) ? "ymd" : undefined;
 }
 
-/** Returns the indexes that the time columns have in the rejected-rows file. */
-function shiftedRoles(layout: Layout): Decided["roles"] {
+/** Returns the unit in a header such as `Time (sec)`, if it makes the first time a recent Unix timestamp. */
+function timeUnitInHeader(
+  layout: Layout,
+  { options, precision }: PlanParts,
+  say: (what: string) => void,
+): ReadOptions["unit"] {
+  const [, word = ""] = /[[(_](s|secs?|seconds|ms|us|ns)[\])]?$/i.exec(timeHeading(layout).trim()) ?? [];
+  const unit = (["s", "ms", "us", "ns"] as const).find((one) => word.toLowerCase().startsWith(one));
+  const [first] = layout.sample;
+  if (unit === undefined || unit === precision || first === undefined) return undefined;
+  if ((options.start ?? options.timeFormat ?? options.dates) !== undefined) return undefined;
+  if (!isLikelyUnixTime(Number(timeTextOf(first, layout)), unit)) return undefined;
+  say(`times are read as ${unit} since 1970, because of the header of ${columnText(layout, layout.timeAt)}`);
+  return unit;
+}
+
+/** Returns the indexes that the time columns have in the rejected-rows file, unless their headers reveal them. */
+function decidedRoles(layout: Layout): Decided["roles"] {
+  const { date: _, clock, zone: __, ...others } = layout.time.roles;
+  const isGuessedClock = clock !== undefined && !namesClock(layout.titles.fields[clock]?.trim() ?? "");
+  if (!isGuessedClock && Object.values(others).every((at) => at === undefined)) return undefined;
   const shift = hasReasons(layout) ? 0 : 1;
   const roles = Object.entries(layout.time.roles);
   return Object.fromEntries(roles.map(([role, at]) => [role, at === undefined ? at : at + shift]));
@@ -143,11 +174,14 @@ function describe(layout: Layout, titles: Titles, options: ReadOptions, say: (wh
   const nameOf = (at: number) => (names[at] === "" ? at + 1 : shown(names[at] ?? ""));
   if (dialect.quotes === "backslash" && options.quotes === undefined)
     say("quotes and backslashes are read as IoTDB's tool writes them; --quotes doubled reads RFC 4180");
-  if (preamble.length > 0)
+  if (options.headerLine !== undefined && preamble.length > 0)
+    say(`skipped the lines above line ${options.headerLine}`);
+  else if (preamble.length > 0)
     say(
       `skipped ${counted(preamble.length, "row")} above the ${layout.titles.line === 0 ? "data" : `header in line ${layout.titles.line}`}`,
     );
   for (const { line, text } of unitRows) say(`skipped line ${line}, which describes the columns: ${shown(text)}`);
+  if (titles.renamed.length > 0) say(`repeated column headers get a number: ${listed(titles.renamed.map(shown), 5)}`);
   if (titles.hasRowNumbers) say("skipped the first column, which has row numbers and no header");
   const timeColumns = [...positionsOf(time), ...(time.roles.zone === undefined ? [] : [time.roles.zone])];
   if (timeColumns.length > 1) say(`the time is joined from columns ${timeColumns.map(nameOf).join(", ")}`);

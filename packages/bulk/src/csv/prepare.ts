@@ -1,5 +1,5 @@
-import type { Session } from "@ringtide/client";
 import { counted, databasePath, hasCode, plainNode, RingtideError } from "@ringtide/common";
+import type { ImportSession } from "../import-session.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
 import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
@@ -8,7 +8,7 @@ import { influxPlanOf, typeNotices } from "./influx/plan.ts";
 import { InfluxRows } from "./influx/rows.ts";
 import { detectInfluxFile, type InfluxFile } from "./influx/table-rows.ts";
 import { Refusal } from "./options.ts";
-import { ambiguous, type TextFile, unreadable } from "./parsing/text-file.ts";
+import { ambiguous, type TextFile, textOf, unreadable } from "./parsing/text-file.ts";
 import { type Plan, type PlanParts, planOf, REDO, textFileOf } from "./plan.ts";
 import type { RowSource } from "./row-source.ts";
 import { Rows } from "./rows.ts";
@@ -17,16 +17,17 @@ import { Rows } from "./rows.ts";
 
 const INFLUX_FLAG = "--database NAME instead of --into, which stores its measurements and tags as line protocol does";
 
-interface Prepared {
+export interface Prepared {
   readonly rows: RowSource;
   readonly repeats: Repeats;
   /** A message for each column that cannot be imported. */
   readonly skipped: readonly string[];
+  readonly headerLine?: number | undefined;
   /** Call it after the import. */
   readonly notices: () => Iterable<string>;
 }
 
-export async function prepare(path: string, session: Session, parts: PlanParts): Promise<Prepared> {
+export async function prepare(path: string, session: ImportSession, parts: PlanParts): Promise<Prepared> {
   const { options, say } = parts;
   const file = await textFileOf(path, parts);
   const influx = await detectInfluxFile(file, options);
@@ -44,7 +45,7 @@ export async function prepare(path: string, session: Session, parts: PlanParts):
   }
   // Without --database, InfluxDB's files are ordinary CSV, as in 0.4.0.
   try {
-    const prepared = await prepareOrdinary(file, session, parts);
+    const prepared = await prepareOrdinary(file, session, await withDefaultDevice(file, parts));
     if (influx !== undefined) say(`${path}: if this file is from InfluxDB, ${REDO} ${INFLUX_FLAG}`);
     return prepared;
   } catch (error) {
@@ -57,10 +58,19 @@ export async function prepare(path: string, session: Session, parts: PlanParts):
   }
 }
 
+/** A file that has paths, such as an export, names its devices itself. */
+async function withDefaultDevice(file: TextFile, parts: PlanParts): Promise<PlanParts> {
+  const { options, defaults } = parts;
+  if (options.into !== undefined || defaults?.into === undefined) return parts;
+  for await (const start of textOf(file))
+    return /(?:^|[,;|\t"])root\./m.test(start) ? parts : { ...parts, options: { ...options, into: defaults.into } };
+  return parts;
+}
+
 async function prepareInflux(
   source: InfluxFile,
   storageGroup: string,
-  session: Session,
+  session: ImportSession,
   parts: PlanParts,
 ): Promise<Prepared> {
   const { options, precision, passed, say } = parts;
@@ -68,6 +78,7 @@ async function prepareInflux(
   const [unused] =
     Object.entries({
       "--header": options.header,
+      "--header-line": options.headerLine,
       "--name-columns": options.nameColumns,
       "--measurement-column": options.measurementColumn,
       "--start": options.start,
@@ -91,7 +102,7 @@ async function prepareInflux(
   return { rows, repeats, skipped: [], notices: () => typeNotices(plan) };
 }
 
-async function prepareOrdinary(file: TextFile, session: Session, parts: PlanParts): Promise<Prepared> {
+async function prepareOrdinary(file: TextFile, session: ImportSession, parts: PlanParts): Promise<Prepared> {
   const plan = await planOf(file, parts);
   const rows = new Rows(plan, session);
   const repeats = await check(rows, parts.passed);
@@ -99,7 +110,8 @@ async function prepareOrdinary(file: TextFile, session: Session, parts: PlanPart
     rows,
     repeats,
     skipped: plan.foreign,
-    notices: () => [...zoneNotices(plan), ...valueNotices(plan, rows.targets.uses)],
+    headerLine: plan.layout.titles.line || undefined,
+    notices: () => [...zoneNotices(plan), ...rows.repeatedHourNotices(), ...valueNotices(plan, rows.targets.uses)],
   };
 }
 
@@ -124,8 +136,10 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
 }
 
 function* zoneNotices(plan: Plan): Generator<string> {
-  if (!plan.assumesUtc) return;
+  if (plan.assumedZone === undefined) return;
   const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
   const hint = named === undefined ? "" : `, although line ${named.line} mentions a time zone`;
-  yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
+  yield plan.assumedZone === "UTC"
+    ? `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`
+    : `dates without an offset were read in ${plan.assumedZone}${hint}. If that is wrong, ${REDO} --zone`;
 }

@@ -8,6 +8,7 @@ import { timePattern } from "./times/time-pattern.ts";
 
 /** The parsing flags shared by import-csv.sh and `\import`. */
 export const READ_FLAGS = {
+  preview: { type: "boolean", describe: "show the series, the time range and all warnings, and write nothing" },
   into: { type: "string", describe: "target device if headers are not paths; with a device column, their parent path" },
   database: { type: "string", describe: "DB or DB/POLICY: read InfluxDB's CSV, and store it as line protocol would" },
   measurement: { type: "string", describe: "with --database, the measurement of all rows" },
@@ -36,6 +37,9 @@ export const READ_FLAGS = {
   type: { type: "string", describe: "COLUMN=TYPE sets a column's type; may be repeated" },
   "skip-column": { type: "string", describe: "a column to ignore; may be repeated" },
   header: { type: "string", describe: "all column names, separated by commas, for a file without a usable header" },
+  "header-line": { type: "number", describe: "the number of the line that has the column names" },
+  sheet: { type: "string", describe: "the sheet of an .xlsx workbook (default: the first visible one)" },
+  entry: { type: "string", describe: "the file in a ZIP archive that has several" },
   "name-columns": { type: "boolean", describe: "generate names (column_3, NAME_2) for empty or duplicate headers" },
   decimal: { choices: ["point", "comma"], describe: "the decimal separator" },
   separator: { type: "string", describe: "the column separator: a character, 'tab' or 'space'" },
@@ -48,6 +52,8 @@ export const READ_NAMES = { "-tp": "timestamp-precision", "-typeInfer": "type-in
 
 const SEPARATORS = new Map(Object.entries({ tab: "\t", "\\t": "\t", space: " " }));
 const POINT_FLAGS = [
+  "preview",
+  "header-line",
   "database",
   "measurement",
   "tag-column",
@@ -116,9 +122,12 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
   if (encoding !== undefined && !isEncoding(encoding))
     throw new Error(`--encoding: unknown encoding '${encoding}'; try utf-8, gbk, big5, shift_jis, latin1 or utf-16le`);
   const [unit, timeColumn, types] = [flags["timestamp-precision"], flags["time-column"], typesOf(flags["type-infer"])];
-  const { header, duplicates } = flags;
+  const { header, duplicates, sheet, entry, "header-line": headerLine } = flags;
+  if (headerLine !== undefined && !(Number.isSafeInteger(headerLine) && headerLine >= 1))
+    throw new Error("--header-line must be a line number, starting at 1");
   const columns = {
     header,
+    headerLine,
     nameColumns: flags["name-columns"] === true || undefined,
     skipped: listOf(flags["skip-column"]),
     deviceColumn: flags["device-column"],
@@ -129,6 +138,9 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
   };
   const times = { unit, timeColumn, ...timeOptionsOf(flags) };
   return {
+    preview: flags.preview === true || undefined,
+    entry,
+    sheet,
     into,
     zone,
     dates,

@@ -1,7 +1,7 @@
 import type { Precision } from "@ringtide/common";
 import type { Rejected } from "./ingest/batch.ts";
 import type { Target } from "./ingest/targets.ts";
-import type { Refusal } from "./options.ts";
+import type { ReadOptions, Refusal } from "./options.ts";
 import type { CsvRecord } from "./parsing/records.ts";
 import type { TextFile } from "./parsing/text-file.ts";
 
@@ -9,6 +9,7 @@ import type { TextFile } from "./parsing/text-file.ts";
 export interface RowSource {
   readonly plan: {
     readonly file: TextFile;
+    readonly options: ReadOptions;
     readonly rows: number;
     /** The timestamps of each key strictly increase. */
     readonly isAscending: boolean;

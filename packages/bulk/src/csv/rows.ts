@@ -1,5 +1,5 @@
-import type { Session } from "@ringtide/client";
 import type { Precision } from "@ringtide/common";
+import type { ImportSession } from "../import-session.ts";
 import { RepeatedHours } from "./checks/row-order.ts";
 import { keyOf } from "./columns/column-headers.ts";
 import type { Rejected } from "./ingest/batch.ts";
@@ -20,7 +20,7 @@ export class Rows implements RowSource {
   readonly targets: Targets;
   readonly #repeatedHours: RepeatedHours;
 
-  constructor(plan: Plan, session: Session) {
+  constructor(plan: Plan, session: ImportSession) {
     this.plan = plan;
     this.precision = session.cluster.precision as Precision;
     this.times = new TimeReader(plan.times, plan.options, this.precision);
@@ -56,6 +56,11 @@ export class Rows implements RowSource {
         if (typeof time === "bigint" || time instanceof RepeatedHour)
           this.#repeatedHours.add(keyOf(record.fields, this.plan), time, record.line);
       }
+  }
+
+  *repeatedHourNotices(): Generator<string> {
+    if (this.#repeatedHours.hasInterleaved)
+      yield "when daylight saving time ends, each time of the repeated hour has two rows in succession. They are read in the order of the file, one for each pass of that hour";
   }
 
   timeOf(record: CsvRecord): bigint | Refusal {

@@ -1,4 +1,4 @@
-import { type Session, Tablet } from "@ringtide/client";
+import { Tablet } from "@ringtide/client";
 import { asRingtideError, hasCode, pathWeight, type RingtideError, splitSeries } from "@ringtide/common";
 import {
   type Column,
@@ -15,6 +15,7 @@ import {
   typeName,
   typeOf,
 } from "@ringtide/tsfile";
+import type { ImportSession } from "../import-session.ts";
 import { type Rows, timesOf, withColumns } from "./rows.ts";
 
 const INSERT_BYTES = 2 * 1024 * 1024;
@@ -25,7 +26,7 @@ const MAX_KNOWN = 100_000;
 
 /** Inserts rows so that later ones overwrite earlier ones. Skips and reports the series that the cluster rejects. */
 export class Writer {
-  readonly #session: Pick<Session, "insert" | "cluster">;
+  readonly #session: Pick<ImportSession, "insert" | "cluster">;
   readonly #leaveOut: (path: string, reason: string) => void;
   readonly #insertBytes: number;
   #next: Rows[] = [];
@@ -41,7 +42,7 @@ export class Writer {
   /** Acknowledged rows that were already older than their TTL. */
   expiredRows = 0;
 
-  constructor(session: Pick<Session, "insert" | "cluster">, leaveOut: (path: string, reason: string) => void) {
+  constructor(session: Pick<ImportSession, "insert" | "cluster">, leaveOut: (path: string, reason: string) => void) {
     this.#session = session;
     this.#leaveOut = leaveOut;
     // Text may take three times its size in a block.

@@ -15,7 +15,7 @@ const NAMES = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE | --database DB] FILE|DIR…
 
-Import CSV files. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
+Import CSV files, .xlsx workbooks and ZIP archives. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
 const EPILOGUE = `Exit code: 0 if everything was imported, 1 if data was rejected or skipped or the import failed, 130 after Ctrl-C.
 The flags of IoTDB's scripts are also accepted: -f or -s for the path, -ft csv, -lpf, -tn.`;
 
@@ -39,6 +39,7 @@ export function parseFlags(argv: readonly string[]) {
     .option("lines-per-failed-file", { type: "number", hidden: true }) // ignored: rejected rows go to one file
     .option("thread-num", { type: "number", hidden: true }) // ignored: files are imported in order
     .example("$0 dump0.csv", "import a file from export-csv.sh or IoTDB's export tool")
+    .example("$0 --into root.plant.d1 --preview meter.xlsx", "show what would be stored")
     .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "import a spreadsheet into one device")
     .example(
       "$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv",

@@ -34,8 +34,8 @@ await runCsvProgram(flags, async (running) => {
   const parts = { ...running, options: readOptionsOf(flags), directory: flags.failDir, batchFields: flags.batch };
   for (const path of files) {
     try {
-      const { summary, isWhole } = await importFile(path, { ...parts, isAligned: flags.aligned });
-      print(summary);
+      const { preview = [], summary, isWhole } = await importFile(path, { ...parts, isAligned: flags.aligned });
+      for (const line of [...preview, summary]) print(line);
       if (!isWhole) process.exitCode = 1;
     } catch (error) {
       // These errors affect only this file. Any other would also fail the next one.

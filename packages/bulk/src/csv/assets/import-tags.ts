@@ -1,23 +1,23 @@
-import { sql } from "@ringtide/client";
+import { type Session, sql } from "@ringtide/client";
 import { counted, forEachConcurrently, hasCode, splitPath } from "@ringtide/common";
 import type { Progress } from "@ringtide/program";
 import { pairsClause } from "../../writing/properties.ts";
-import type { WriteParts } from "../ingest/batch.ts";
-import type { ReadOptions } from "../options.ts";
+import type { Table } from "../files/table.ts";
 import { encodingOf } from "../parsing/text-file.ts";
 import { type Asset, readAssets } from "./asset-list.ts";
 
 const CONCURRENT_STATEMENTS = 8;
 
-interface TagImportParts extends WriteParts {
-  readonly options: ReadOptions;
+interface TagImportParts {
+  readonly session: Session;
+  readonly signal: AbortSignal;
   readonly progress: Progress;
 }
 
 /** Runs ALTER DEVICE for each row of an asset list. Repeating that is harmless, so there is no resume file. */
 export async function importTags(
-  path: string,
-  { session, options, progress, signal }: TagImportParts,
+  { path, storedAt, options }: Table,
+  { session, progress, signal }: TagImportParts,
 ): Promise<{ readonly summary: string; readonly isWhole: boolean }> {
   const counts = { devices: 0, series: 0, unknown: 0, rejected: 0 };
   const say = (message: string): void => progress.say(`${path}: ${message}`);
@@ -25,10 +25,10 @@ export async function importTags(
     counts.rejected++;
     progress.say(`rejected: ${path}: line ${line}: ${reason}`);
   };
-  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal);
+  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal, storedAt);
   if (isGuessed)
     say(`the file is not UTF-8, so it is read as ${encoding}. If that is wrong, import it again with --encoding`);
-  const listed = await readAssets({ path, encoding, signal }, options, { say, reject });
+  const listed = await readAssets({ path, storedAt, encoding, signal }, options, { say, reject });
   const assets = listed.filter(({ tags }) => tags.size > 0);
   const tagDevice = async ({ device, line, tags }: Asset): Promise<void> => {
     const { text, parameters } = pairsClause({ tags });

@@ -57,7 +57,7 @@ export function checkRepeats(plan: Plan, repeats: Repeats): void {
   const isMany = conflicts * 10 >= plan.rows;
   const advice =
     labelAdvice(plan, repeats, isMany) ??
-    (plan.assumesUtc && repeats.atClockChanges * 2 > conflicts
+    (plan.assumedZone === "UTC" && repeats.atClockChanges * 2 > conflicts
       ? "They fall in the night when daylight saving time ends: specify the time zone, as in --zone Europe/Berlin"
       : undefined);
   if (advice !== undefined) throw ambiguous(plan.file.path, `${what}. ${advice}`);

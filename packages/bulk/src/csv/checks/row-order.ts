@@ -6,6 +6,7 @@ import { RepeatedHour } from "../times/time-reader.ts";
 /* Draws conclusions from the order of the rows. A key identifies a row's device and measurement. */
 
 const MAX_KEYS = 100_000;
+const MAX_PAIRS = 1_000_000;
 
 /** Checks whether the timestamps of each key strictly increase. */
 export class RowOrder {
@@ -40,11 +41,16 @@ interface Hour {
   /** The first two lines at which the local time does not increase, and does not decrease. Two are enough to decide. */
   readonly notRising: number[];
   readonly notFalling: number[];
+  /** The number of consecutive rows with the time `last`. */
+  rowsAtLast: number;
+  /** All earlier times had exactly two consecutive rows. */
+  isPaired: boolean;
 }
 
 /**
  * Resolves the hour that repeats when daylight saving time ends. In a file sorted by time, the local time jumps back
- * exactly once in that hour. With no jump or several, its rows stay ambiguous.
+ * exactly once in that hour. In a file sorted by local time, the two passes are interleaved, so each time has two
+ * consecutive rows. In any other order, the rows stay ambiguous.
  */
 export class RepeatedHours {
   readonly #hours = new Map<string, Hour>();
@@ -52,6 +58,10 @@ export class RepeatedHours {
   #previous: bigint | undefined;
   /** Increasing minus decreasing steps between rows. Some files start with the newest row. */
   #trend = 0;
+  /** The lines that repeat the time of their key's previous row in a repeated hour. */
+  readonly #secondLines = new Set<number>();
+  /** Whether `decide` has resolved interleaved passes. */
+  hasInterleaved = false;
 
   constructor(precision: Precision) {
     this.#precision = precision;
@@ -70,19 +80,32 @@ export class RepeatedHours {
     const name = this.#nameOf(key, time);
     const hour = this.#hours.get(name);
     if (hour === undefined) {
-      if (this.#hours.size < MAX_KEYS) this.#hours.set(ownText(name), { last: ticks, notRising: [], notFalling: [] });
+      const first = { last: ticks, notRising: [], notFalling: [], rowsAtLast: 1, isPaired: true };
+      if (this.#hours.size < MAX_KEYS) this.#hours.set(ownText(name), first);
       return;
     }
     if (ticks <= hour.last && hour.notRising.length < 2) hour.notRising.push(line);
     if (ticks >= hour.last && hour.notFalling.length < 2) hour.notFalling.push(line);
+    if (ticks === hour.last) {
+      hour.rowsAtLast++;
+      hour.isPaired &&= this.#secondLines.size < MAX_PAIRS;
+      if (hour.isPaired) this.#secondLines.add(line);
+    } else {
+      hour.isPaired &&= hour.rowsAtLast === 2;
+      hour.rowsAtLast = 1;
+    }
     hour.last = ticks;
   }
 
   /** Resolves a row's time if possible. Call it after all rows have been added. */
   decide(key: string, time: RepeatedHour, line: number): bigint | RepeatedHour {
     const isRising = this.#trend >= 0;
-    const [jump, second] = this.#hours.get(this.#nameOf(key, time))?.[isRising ? "notRising" : "notFalling"] ?? [];
-    if (jump === undefined || second !== undefined) return time;
-    return line >= jump === isRising ? time.later : time.earlier;
+    const hour = this.#hours.get(this.#nameOf(key, time));
+    const [jump, second] = hour?.[isRising ? "notRising" : "notFalling"] ?? [];
+    if (hour === undefined || jump === undefined) return time;
+    if (second === undefined) return line >= jump === isRising ? time.later : time.earlier;
+    if (!hour.isPaired || hour.rowsAtLast !== 2) return time;
+    this.hasInterleaved = true;
+    return this.#secondLines.has(line) === isRising ? time.later : time.earlier;
   }
 }

@@ -56,7 +56,8 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
     yield `${name} becomes TEXT, because ${values.whyText}. To store numbers, delete the series and import again with --type ${shellQuoted(`${name}=DOUBLE`)}`;
   if (texts.length > MAX_NAMED) yield `${texts.length - MAX_NAMED} more columns with some numbers become TEXT`;
   const units = others.filter(({ unit }) => unit !== undefined).map(({ name, unit }) => `${name} (${unit})`);
-  if (units.length > 0) yield `numbers are stored without their unit: ${listed(units, MAX_NAMED)}`;
+  if (units.length > 0)
+    yield `numbers are stored without their unit, which becomes the attribute unit: ${listed(units, MAX_NAMED)}`;
   const missing = Map.groupBy(
     others.flatMap(({ values }) => [...(values.missing ?? [])]),
     ([word]) => word,

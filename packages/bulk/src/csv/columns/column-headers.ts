@@ -34,6 +34,8 @@ export interface Titles {
   readonly foreign: readonly string[];
   /** The indexes of the columns without a header. */
   readonly untitled: readonly number[];
+  /** The names that columns got because their header repeats, without --name-columns. */
+  readonly renamed: readonly string[];
   /** The first column holds row numbers and has no header, as R and pandas write it. It is not imported. */
   readonly hasRowNumbers: boolean;
   /** Whether the header has one of the two forms that IoTDB's tool and export-csv.sh write. */
@@ -65,12 +67,16 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
   const hasRowNumbers = numbers.length * 2 > firsts.length && new Set(numbers).size * 2 > numbers.length;
   const [columns, foreign, untitled]: [Title[], string[], number[]] = [[], [], []];
   const taken = new Map<string, number>();
+  const renamed: string[] = [];
+  const numbersRepeats = hasFewRepeats(names.filter((name, at) => at >= first && !used.has(at) && name !== ""));
   for (const [at, title] of names.entries()) {
     if (at < first || used.has(at) || (at === first && hasRowNumbers)) continue;
     const [, header = title, type] = TYPED.exec(title) ?? [];
     const times = (taken.get(header) ?? 0) + 1;
     taken.set(header, times);
-    const name = options.nameColumns === true ? uniqueName(header, at - first, times) : header;
+    const isNamed = options.nameColumns === true || (numbersRepeats && header !== "");
+    const name = isNamed ? uniqueName(header, at - first, times) : header;
+    if (name !== header && options.nameColumns !== true) renamed.push(name);
     if (name === "") untitled.push(at);
     else if (type === "OBJECT") foreign.push(`${name}: type OBJECT is not supported`);
     else {
@@ -82,10 +88,7 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
     }
   }
   const twice = repeatedIn(columns);
-  if (twice !== undefined)
-    throw refuse(
-      `the column header ${shown(twice.name)} appears twice: ${options.nameColumns === true ? "rename one column" : `--name-columns stores the second as ${shown(`${twice.name}_2`)}`}`,
-    );
+  if (twice !== undefined) throw refuse(repeatText(twice.name, options.nameColumns === true || numbersRepeats));
   const filled = untitled.find((at) => sample.length > 0 && valuesAt(at).length * 2 > sample.length);
   if (filled !== undefined)
     throw refuse(
@@ -95,7 +98,19 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
     throw refuse("the headers are paths, so --measurement-column cannot name the series");
   const hasPaths = deviceColumns[0] === timeAt + 1 || columns.every(({ name }) => name.startsWith("root."));
   const isExported = names[first] === "Time" && into === undefined && hasPaths;
-  return { columns, deviceColumns, tagColumns, measurementAt, foreign, untitled, hasRowNumbers, isExported };
+  return { columns, deviceColumns, tagColumns, measurementAt, foreign, untitled, renamed, hasRowNumbers, isExported };
+}
+
+/** If many headers repeat, the row may not be the header at all. A repeated path is a mistake. */
+function hasFewRepeats(names: readonly string[]): boolean {
+  return new Set(names).size * 2 > names.length && !names.some((name) => name.startsWith("root."));
+}
+
+function repeatText(name: string, isNumbered: boolean): string {
+  const advice = isNumbered
+    ? "rename one column"
+    : `--name-columns stores the second as ${shown(`${name}_2`)}. If the names are in another line, pass its number with --header-line`;
+  return `the column header ${shown(name)} appears twice: ${advice}`;
 }
 
 function uniqueName(header: string, at: number, times: number): string {

@@ -11,6 +11,8 @@ const CODE = /^0\d+$/;
 const IDENTIFIER = /^(?=.*\d)[\w-]+$/;
 /** The markers that data loggers and historians write for a failed reading. */
 const FAILURE = /^(?:[-?*._/]+|bad|err(?:or)?|none|nil|missing|invalid|no ?data|n\.?[ad]\.?|mm?|#.+|fault|offline)$/i;
+/** The markers that have no other meaning among numbers: dashes, stars, and errors such as #DIV/0! and #-1. */
+const NO_VALUE = /^(?:[-\u2013\u2014?*]+|#+|#[A-Z/0]+[!?]|#-\d+)$/;
 /** Numbers that often stand for a missing value. */
 const SENTINELS = new Set([
   ...[-99, -99.9, -99.99, -200, -999, -999.9, -999.99, -6999, -7999, -9999, -9999.9, -99_999, -999_999, -32_768],
@@ -134,6 +136,30 @@ export class ColumnSurvey {
     const isOutside = value < this.#least || value > this.#most;
     if (isOutside && SENTINELS.has(value)) this.#sentinels = count(this.#sentinels, value);
     else if (isOutside) [this.#least, this.#most] = [Math.min(this.#least, value), Math.max(this.#most, value)];
+  }
+
+  /** The words of a numeric column, if all of them plainly mean that a value is missing. */
+  get noValueMarks(): readonly string[] {
+    const words = [...(this.#words?.keys() ?? [])];
+    const areMarks = words.length <= MAX_WORDS && words.every((word) => NO_VALUE.test(word));
+    return areMarks && this.doubt?.kind === "words" ? words : [];
+  }
+
+  /** Counts the column's words as null if all of them are among the marks, and returns whether it did. */
+  readAsNull(marks: ReadonlySet<string>): boolean {
+    const words = this.#words;
+    if (words === undefined || words.size > MAX_WORDS || !words.keys().every((word) => marks.has(word))) return false;
+    this.missing = new Map([...(this.missing ?? []), ...words]);
+    this.#words = undefined;
+    this.#firstText = undefined;
+    this.#texts = 0;
+    return true;
+  }
+
+  /** The column's text, if it is one short word that is the same in all rows that have one. */
+  get onlyWord(): string | undefined {
+    const [word, other] = [...(this.#words?.keys() ?? [])].filter((one) => !NO_VALUE.test(one));
+    return other === undefined && this.#numbers === 0 && /^\S{1,12}$/.test(word ?? "") ? word : undefined;
   }
 
   /** The numbers such as -9999 that are far from all other values, with their counts. */

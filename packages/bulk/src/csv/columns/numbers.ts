@@ -9,10 +9,12 @@ const GROUPED: Readonly<Record<DecimalSign, RegExp>> = {
   comma: /^[+-]?[1-9]\d{0,2}([.'’\s])\d{3}(?:\1\d{3})*(?:,\d+)?$/,
 };
 const MISSING = /^(?:|null|na|#?n\/a)$/i;
+/** How older C libraries on Windows print the result of a failed calculation. */
+const WINDOWS_NAN = /^-?1[.,]#(?:QNAN|IND)0*$/;
 
 /** Whether the text means null in a non-text column. */
 export function isMissing(text: string): boolean {
-  return text.length <= 4 && MISSING.test(text);
+  return text.length <= 4 ? MISSING.test(text) : text.includes("#") && WINDOWS_NAN.test(text);
 }
 
 /** Normalizes a number for `Number`. Returns undefined if it is invalid with this decimal separator. */

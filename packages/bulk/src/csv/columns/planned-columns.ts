@@ -5,12 +5,15 @@ import type { CsvRecord } from "../parsing/records.ts";
 import { ambiguous, unreadable } from "../parsing/text-file.ts";
 import { repeatedIn, type Title, type Titles, titlesFor } from "./column-headers.ts";
 import { ColumnSurvey } from "./column-survey.ts";
+import { UNIT_COLUMN, unitInHeader, unitsInRow } from "./units.ts";
 import type { ValueForm } from "./value-reader.ts";
 
 export interface PlannedColumn extends Title, ValueForm {
   /** The type inferred from the values. It applies if neither the header nor the cluster has one. */
   readonly inferred: DataTypeName;
   readonly values: ColumnSurvey;
+  /** The unit that the values, a row of units, the header or a column of units gives, in that order. */
+  readonly seriesUnit: string | undefined;
 }
 
 type Surveyed = Title & Pick<PlannedColumn, "values" | "isNull" | "isNullText">;
@@ -106,9 +109,14 @@ export class ValueSurvey {
     const [path, options] = [this.#path, this.#options];
     const { dialect, titles } = this.#layout;
     this.#checkNames();
+    this.#readMarksAsNull();
+    const rowUnits = unitsInRow(
+      this.#layout,
+      this.#titles.columns.map(({ at }) => at),
+    );
     const file = { point: this.has("point"), comma: this.has("comma"), hasSemicolons: dialect.separator === ";" };
     const isPadded = titles.fields.slice(1).every((field) => field.startsWith(" "));
-    const planned = (column: Surveyed): PlannedColumn => {
+    const planned = (column: Surveyed, i: number, row: readonly Surveyed[]): PlannedColumn => {
       const { values, name, at } = column;
       const decimal = options.decimal ?? decimalOf(values, file);
       if (decimal === undefined && isNumeric(column))
@@ -118,9 +126,25 @@ export class ValueSurvey {
         );
       const hasNullWord = this.#titles.isExported && !values.hasBareTexts;
       const form = { decimal, hasNullWord, isPadded: isPadded && at > 0, unit: values.unit };
-      return { ...column, ...form, inferred: values.type(options.types) };
+      const [header, nextHeader] = [i, i + 1].map((index) => this.#titles.columns[index]?.name ?? "");
+      const columnUnit = UNIT_COLUMN.test(nextHeader ?? "") ? row[i + 1]?.values.onlyWord : undefined;
+      // With --measurement-column, the value column takes its name from the rows.
+      const headerUnit = unitInHeader(header ?? "") ?? (name.endsWith(`_${header}`) ? undefined : unitInHeader(name));
+      const seriesUnit = values.unit ?? rowUnits.get(at) ?? headerUnit ?? columnUnit;
+      return { ...column, ...form, inferred: values.type(options.types), seriesUnit };
     };
     return new Map(Array.from(this.#byMeasurement, ([key, columns]) => [key, columns.map(planned)]));
+  }
+
+  /** A mark such as `-` among the numbers of one column also means null in the columns that have nothing else. */
+  #readMarksAsNull(): void {
+    if (this.#titles.isExported) return;
+    const marks = new Set(this.#all.flatMap(({ type, values }) => (type === undefined ? values.noValueMarks : [])));
+    const withMarks = (column: Surveyed): Surveyed => {
+      if (column.type !== undefined || !column.values.readAsNull(marks)) return column;
+      return { ...column, isNull: (text) => marks.has(text) || column.isNull?.(text) === true };
+    };
+    for (const [key, columns] of this.#byMeasurement) this.#byMeasurement.set(key, columns.map(withMarks));
   }
 
   #checkNames(): void {

@@ -1,10 +1,11 @@
-import { type Session, sql } from "@ringtide/client";
+import { sql } from "@ringtide/client";
 import { AUTOGEN, databasePath, hasCode, listed, policyOfPath, shellQuoted } from "@ringtide/common";
+import type { ImportSession } from "../../import-session.ts";
 import { storageGroupsOf } from "../../storage-groups.ts";
 import { ambiguous } from "../parsing/text-file.ts";
 
 /** SQL does not show a database's default retention policy, so the user must choose unless it has only autogen. */
-export async function requirePolicy(path: string, database: string, session: Session): Promise<void> {
+export async function requirePolicy(path: string, database: string, session: ImportSession): Promise<void> {
   const policies = (await storageGroupsOf(session)).map(policyOfPath).filter((one) => one.database === database);
   if (policies.every(({ policy }) => policy === AUTOGEN)) return;
   const flags = new Set(policies.map(({ policy }) => `--database ${shellQuoted(`${database}/${policy}`)}`));
@@ -12,7 +13,7 @@ export async function requirePolicy(path: string, database: string, session: Ses
 }
 
 /** Creates the storage group with the setting that line protocol gives it. Otherwise the first insert creates it. */
-export async function createDatabase(database: string, session: Session): Promise<void> {
+export async function createDatabase(database: string, session: ImportSession): Promise<void> {
   const path = databasePath(database);
   if ((await storageGroupsOf(session)).includes(path)) return;
   try {

@@ -1,6 +1,6 @@
-import type { Session } from "@ringtide/client";
 import { forEachConcurrently, type Precision, plainNode } from "@ringtide/common";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
+import type { ImportSession } from "../../import-session.ts";
 import { type Tag, withTags } from "../columns/tag-columns.ts";
 import type { Rejected } from "../ingest/batch.ts";
 import { plainReason } from "../ingest/rejected-rows.ts";
@@ -27,7 +27,7 @@ export class InfluxRows implements RowSource {
   readonly times: InfluxTimes;
   readonly targets: InfluxTargets;
 
-  constructor(plan: InfluxPlan, session: Session, storageGroup: string) {
+  constructor(plan: InfluxPlan, session: ImportSession, storageGroup: string) {
     this.plan = plan;
     this.precision = session.cluster.precision as Precision;
     this.width = plan.width;
@@ -83,7 +83,7 @@ class InfluxTargets {
   readonly #typesByDevice = new Map<string, ReturnType<SeriesTypes["of"]>>();
   #knownSeries = 0;
 
-  constructor(plan: InfluxPlan, session: Session, storageGroup: string) {
+  constructor(plan: InfluxPlan, session: ImportSession, storageGroup: string) {
     this.#plan = plan;
     this.#storageGroup = storageGroup;
     this.#types = new SeriesTypes(session, plan.file.signal);

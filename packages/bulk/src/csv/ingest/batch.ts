@@ -1,6 +1,6 @@
-import type { Session } from "@ringtide/client";
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { columnFromValues, SeriesType, typedAs, typeOf, type Value } from "@ringtide/tsfile";
+import type { ImportSession } from "../../import-session.ts";
 import { batchOf } from "../../writing/rows.ts";
 import { Writer } from "../../writing/writer.ts";
 import { Refusal } from "../options.ts";
@@ -15,13 +15,13 @@ export interface Rejected {
 }
 
 export interface WriteParts {
-  readonly session: Session;
+  readonly session: ImportSession;
   readonly signal: AbortSignal;
   readonly isAligned?: boolean;
 }
 
 /** The rows of one device, by column. */
-interface Gathered {
+export interface Gathered {
   readonly target: Target;
   readonly records: CsvRecord[];
   readonly times: bigint[];
@@ -46,7 +46,7 @@ export class Batch {
   empty = 0;
   /** Rows whose timestamp lost digits. */
   shortened = 0;
-  /** Set by `write`: the rows already older than their TTL, counted once per device. */
+  /** Set when it is written: the rows already older than their TTL, counted once per device. */
   expired = 0;
 
   constructor(precision: Precision) {
@@ -55,6 +55,15 @@ export class Batch {
 
   static sizeOf({ text, fields }: CsvRecord): number {
     return 16 * fields.length + 3 * text.length;
+  }
+
+  get gathered(): readonly Gathered[] {
+    return [...this.#devices.values(), ...this.#lateDevices.values()];
+  }
+
+  /** The rows that were rejected before writing. */
+  get rejected(): readonly Rejected[] {
+    return this.#rejected;
   }
 
   /** Adds all values of a row, or rejects the row. */

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
+import { counted } from "@ringtide/common";
 import { ResumeFile, type ResumeOptions } from "../../writing/resume-file.ts";
 import type { ReadOptions } from "../options.ts";
 import { firstBytesOf, type TextFile } from "../parsing/text-file.ts";
@@ -18,10 +19,21 @@ export interface Place {
   readonly expired: number;
 }
 
-const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0, empty: 0, shortened: 0, expired: 0 };
+export const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0, empty: 0, shortened: 0, expired: 0 };
+
+/** Says what an import had stored when it was interrupted. */
+export function storedText({ line, rows, rejected, empty }: Place): string {
+  if (rows === 0) return "No row is known to be stored, but the first ones may be";
+  return `Stored so far: ${counted(rows - rejected - empty, "row")}, up to line ${line}, and possibly some later ones`;
+}
 
 /** Opens the resume file of an import, and finds the position to start from. */
-export async function resumeImport(parts: ResumeOptions, file: TextFile, options: ReadOptions, rejectsPath: string) {
+export async function resumeImport(
+  parts: ResumeOptions,
+  file: Pick<TextFile, "path" | "signal">,
+  options: ReadOptions,
+  rejectsPath: string,
+) {
   const { disk, path, session, say } = parts;
   const { size, mtimeMs } = await stat(file.path);
   const given = Object.entries(options).filter(([, value]) => value !== undefined);

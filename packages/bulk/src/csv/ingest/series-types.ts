@@ -1,17 +1,18 @@
-import { type Session, sql } from "@ringtide/client";
+import { sql } from "@ringtide/client";
 import { hasCode, isPrefixPath, splitSeries } from "@ringtide/common";
 import type { SeriesTypeName } from "@ringtide/tsfile";
+import type { ImportSession } from "../../import-session.ts";
 
 type Types = ReadonlyMap<string, SeriesTypeName>;
 
-/** Looks up the types that a device's series have in the cluster, or will get from a template. */
+/** Looks up the types and units that a device's series have in the cluster, or will get from a template. */
 export class SeriesTypes {
-  readonly #session: Session;
+  readonly #session: ImportSession;
   readonly #signal: AbortSignal;
   #templatePaths: Promise<readonly (readonly [path: string, template: string])[]> | undefined;
   readonly #templates = new Map<string, Promise<Types>>();
 
-  constructor(session: Session, signal: AbortSignal) {
+  constructor(session: ImportSession, signal: AbortSignal) {
     this.#session = session;
     this.#signal = signal;
   }
@@ -38,6 +39,21 @@ export class SeriesTypes {
     return (measurement) => own.get(measurement) ?? owed?.get(prefix + measurement);
   }
 
+  /** Returns the units of a device's series, by measurement or alias. As in the console, a tag precedes an attribute. */
+  async unitsOf(device: string): Promise<ReadonlyMap<string, string>> {
+    const units = new Map<string, string>();
+    const rows = this.#rows(() => sql`SHOW TIMESERIES ${sql.path(device)}`, "alias", "tags", "attributes");
+    for await (const [path, alias, ...properties] of rows) {
+      const series = splitSeries(String(path));
+      const [tag, attribute] = properties.map((json) => JSON.parse(String(json ?? "{}")) as { unit?: string });
+      const unit = tag?.unit ?? attribute?.unit;
+      if (series.device !== device || unit === undefined) continue;
+      units.set(series.measurement, unit);
+      if (typeof alias === "string") units.set(alias, unit);
+    }
+    return units;
+  }
+
   async #findTemplatePaths(): Promise<readonly (readonly [string, string])[]> {
     const paths: (readonly [string, string])[] = [];
     for (const [name] of await Array.fromAsync(this.#rows(() => "SHOW SCHEMA TEMPLATES")))
@@ -55,7 +71,7 @@ export class SeriesTypes {
    * Yields the first column and the wanted ones. Yields nothing if the user may write but not read, if the name is
    * valid only in tablets, or if the cluster does not support templates yet.
    */
-  async *#rows(statement: () => Parameters<Session["execute"]>[0], ...wanted: readonly string[]) {
+  async *#rows(statement: () => Parameters<ImportSession["execute"]>[0], ...wanted: readonly string[]) {
     try {
       const result = await this.#session.execute(statement(), { signal: this.#signal });
       const names = result.columns.map(({ name }) => name.toLowerCase());

@@ -1,7 +1,7 @@
-import type { Session } from "@ringtide/client";
 import { asRingtideError, forEachConcurrently, splitPath } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
+import type { ImportSession } from "../../import-session.ts";
 import { keyOf, nodeOf } from "../columns/column-headers.ts";
 import type { PlannedColumn } from "../columns/planned-columns.ts";
 import { withTags } from "../columns/tag-columns.ts";
@@ -30,14 +30,17 @@ interface TargetColumn extends ColumnUse {
   readonly at: number;
   readonly name: string;
   readonly measurement: string;
+  readonly unit?: string | undefined;
   readonly read: ValueReader;
 }
 
 interface TargetParts {
-  readonly session: Session;
+  readonly session: ImportSession;
   readonly plan: Plan;
   readonly times: TimeReader;
 }
+
+const NUMERIC: ReadonlySet<SeriesTypeName> = new Set(["INT32", "INT64", "FLOAT", "DOUBLE"]);
 
 export const QUERIES_AT_ONCE = 8;
 /** Beyond this many keys, the cache is cleared and types are looked up again. */
@@ -128,7 +131,8 @@ export class Targets {
     let found = known.find((one) => one.type === type);
     if (found === undefined) {
       const read = valueReader(type, column, this.#parts.times);
-      found = { column, at, name, measurement, type, read, isInferred: false };
+      const unit = NUMERIC.has(type) ? column.seriesUnit : undefined;
+      found = { column, at, name, measurement, type, unit, read, isInferred: false };
       known.push(found);
     }
     found.isInferred ||= column.type === undefined && existing === undefined;
@@ -142,7 +146,7 @@ export function deviceOf(levels: readonly string[], into: string | undefined): s
   if (levels.includes("")) return new Refusal("the row has no device");
   const isPath = text.startsWith("root.");
   if (isPath === (into !== undefined))
-    // `check` in import.ts recognizes this reason by its ending.
+    // `check` in prepare.ts recognizes this reason by its ending.
     return new Refusal(`the device ${shown(text)} ${isPath ? "is a full path: omit" : "is not a path: pass"} --into`);
   const device = [isPath ? ownPath(text) : `${into}.${nodeOf(text)}`, ...below.map(nodeOf)].join(".");
   try {

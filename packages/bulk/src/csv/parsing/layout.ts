@@ -15,8 +15,10 @@ const SAMPLE_RECORDS = 1000;
 const SAMPLE_CHARACTERS = 1024 * 1024;
 /** Enough for a header and its units rows, however long the lines are. */
 const MIN_SAMPLE_RECORDS = 8;
+const LONGEST_KEPT_PREAMBLE = 64 * 1024;
 const MAX_UNIT_ROWS = 4;
 const MAX_CANDIDATES = 8;
+const UNNAMED_PENALTY = 0.6;
 export const MAX_COLUMNS = 100_000;
 
 export interface Layout {
@@ -103,8 +105,8 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
     // Most files contain spaces, so try them as the separator only if nothing else works.
     if (separator === " " && (best?.score ?? 0) >= 1) break;
     const dialect: Dialect = { separator, newline, quotes: options.quotes ?? "doubled" };
-    const sample = await sampleOf(file, dialect);
-    first ??= sample[0];
+    const sample = await sampleOf(file, dialect, options.headerLine);
+    first ??= sample.find(({ line }) => line === options.headerLine) ?? sample[0];
     const row = sample.find((record) => record.fields.length > 1 && hasData(record));
     if (row !== undefined && (data === undefined || (!hasDate(data) && hasDate(row) && separator !== " "))) data = row;
     for (const candidate of candidatesIn(sample, dialect, options))
@@ -112,6 +114,8 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
   }
   if (best !== undefined) return best.layout;
   if (first === undefined) throw unreadable(file.path, "the file is empty");
+  if (options.headerLine !== undefined && first.line !== options.headerLine)
+    throw unreadable(file.path, `--header-line: line ${options.headerLine} is empty, or no row starts there`);
   const wanted =
     options.timeFormat !== undefined && options.timeColumn === undefined
       ? "a time column that matches --time-format"
@@ -120,7 +124,7 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
         : shown(options.timeColumn);
   throw unreadable(
     file.path,
-    `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify the time column with --time-column, and the column separator with --separator. For a list of devices and their tags, use --tags`,
+    `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify its line with --header-line, the time column with --time-column, and the column separator with --separator. For a list of devices and their tags, use --tags`,
   );
 }
 
@@ -132,19 +136,25 @@ export async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
   return "\n";
 }
 
-export async function sampleOf(file: TextFile, dialect: Dialect): Promise<readonly CsvRecord[]> {
+/** Returns the first records. Those above `fromLine` do not count against the limits, and only the first are kept. */
+export async function sampleOf(file: TextFile, dialect: Dialect, fromLine = 1): Promise<readonly CsvRecord[]> {
+  const above: CsvRecord[] = [];
   const sample: CsvRecord[] = [];
   let characters = 0;
   for await (const records of recordsOf(file, dialect))
     for (const record of records.filter((one) => !isBlank(one))) {
+      if (record.line < fromLine) {
+        if (above.length < SAMPLE_RECORDS && record.text.length < LONGEST_KEPT_PREAMBLE) above.push(record);
+        continue;
+      }
       // Check only the first line: a later one may just be text that contains this candidate separator.
       if (sample.length === 0 && record.fields.length > MAX_COLUMNS) throw tooWide(file.path, record);
       sample.push(record);
       characters += record.text.length;
       const isLarge = characters > SAMPLE_CHARACTERS && sample.length >= MIN_SAMPLE_RECORDS;
-      if (isLarge || sample.length === SAMPLE_RECORDS) return sample;
+      if (isLarge || sample.length === SAMPLE_RECORDS) return [...above, ...sample];
     }
-  return sample;
+  return [...above, ...sample];
 }
 
 export function tooWide(path: string, { line, fields }: CsvRecord): Error {
@@ -158,19 +168,28 @@ const isNumber = (text = "") => (plainNumber(text, "point") ?? plainNumber(text,
 const hasDate = ({ fields }: CsvRecord) => fields.slice(0, 1000).some(isDate);
 
 function* candidatesIn(sample: readonly CsvRecord[], dialect: Dialect, options: ReadOptions): Generator<Candidate> {
-  const { header, timeColumn } = options;
+  const { timeColumn } = options;
+  // A rejected-rows file is imported with the flags of the original, but has a header of its own.
+  const { header, headerLine = 0 } = decidedIn(sample[0]?.fields ?? []) === undefined ? options : {};
   const candidate = (row: number, isNamed: boolean) =>
     candidateOf(sample[row] as CsvRecord, sample.slice(0, row), sample.slice(row + 1), { dialect, options, isNamed });
-  if (header !== undefined && decidedIn(sample[0]?.fields ?? []) === undefined) {
+  if (header !== undefined) {
     const fields = header.split(",");
     const text = fields.map((name) => (name.includes(dialect.separator) ? `"${name}"` : name)).join(dialect.separator);
-    const isData = (record: CsvRecord) => record.fields.length >= fields.length && hasData(record);
+    const isData = (record: CsvRecord) =>
+      record.line > headerLine && record.fields.length >= fields.length && hasData(record);
     const row = sample.findIndex(isData);
     const titles = { line: 0, text, fields, quoted: undefined };
     if (row >= 0)
       yield* candidateOf(titles, sample.slice(0, row), sample.slice(row), { dialect, options, isNamed: true });
     return;
   }
+  if (headerLine > 0) {
+    const row = sample.findIndex(({ line }) => line === headerLine);
+    if (row >= 0) yield* candidate(row, true);
+    return;
+  }
+  const withNames = (row: number): number => (acceptsUnnamed(options) ? row : rowOfNames(sample, row));
   const named = byName(sample, (names) =>
     timeColumn === undefined
       ? namedTimes(names)[0]
@@ -178,8 +197,28 @@ function* candidatesIn(sample: readonly CsvRecord[], dialect: Dialect, options: 
         ? undefined
         : columnsNamed(names, timeColumn)?.[0],
   );
-  if (named !== undefined) yield* candidate(named, true);
-  for (const row of aboveData(sample)) if (row !== named) yield* candidate(row, false);
+  if (named !== undefined) yield* candidate(withNames(named), true);
+  for (const row of aboveData(sample)) if (row !== named) yield* candidate(withNames(row), false);
+}
+
+/** These flags make a header with empty or repeated names usable, so no better one is searched for. */
+function acceptsUnnamed({ nameColumns, skipped }: ReadOptions): boolean {
+  return nameColumns === true || skipped !== undefined;
+}
+
+/** In a header of several rows, one such as `Analog,Analog,Status` or `kW,kW,V` has its names in a row above. */
+function rowOfNames(sample: readonly CsvRecord[], lowest: number): number {
+  const hasNames = (record: CsvRecord): boolean =>
+    new Set(trimmed(record).filter(Boolean)).size * 3 > filledIn(record) * 2;
+  const header = sample[lowest] as CsvRecord;
+  if (hasNames(header)) return lowest;
+  for (let row = lowest - 1; row >= Math.max(0, lowest - MAX_UNIT_ROWS); row--) {
+    const record = sample[row] as CsvRecord;
+    if (record.fields.length !== header.fields.length || filledIn(record) < filledIn(header) - 1 || hasData(record))
+      break;
+    if (hasNames(record)) return row;
+  }
+  return lowest;
 }
 
 /** Finds the header by its time column's name. A preamble row may have "Date" too, but with a date or fewer fields. */
@@ -271,7 +310,16 @@ function* candidateOf(
   const joinTime = timeJoiner(time, options.year);
   const layout = { dialect, titles, preamble, unitRows, lastHeaderLine, time, timeAt, joinTime, sample };
   const weight = found === undefined ? 0.5 : isNamed ? 2 : 1;
-  yield { layout, score: weight * (whole.length + 1 - 1 / width) };
+  const penalty = acceptsUnnamed(options) || namesMostColumns(layout) ? 1 : UNNAMED_PENALTY;
+  yield { layout, score: weight * penalty * (whole.length + 1 - 1 / width) };
+}
+
+/** False for a row above the header that is as wide as the data, such as `Meter,7,,,,` or a row of serial numbers. */
+function namesMostColumns({ titles, time, sample }: Layout): boolean {
+  const timeColumns = positionsOf(time);
+  const row = sample.at(-1)?.fields ?? [];
+  const names = trimmed(titles).filter((_, at) => !timeColumns.includes(at) && (row[at] ?? "").trim() !== "");
+  return new Set(names.filter((name) => name !== "")).size * 2 >= names.length;
 }
 
 /** Returns the leading rows that have words where the data has numbers, and no time. */

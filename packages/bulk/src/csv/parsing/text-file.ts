@@ -8,14 +8,17 @@ const PIECE_BYTES = 64 * 1024;
 /** File types that are often mistaken for CSV, by their magic bytes. */
 const OTHER_KINDS: readonly (readonly [string, string])[] = [
   ["504b0304", "a workbook or a ZIP archive: save or unpack it as CSV"],
-  ["d0cf11e0", "a workbook: save it as CSV"],
+  ["d0cf11e0", "an .xls workbook, or has a password: save it as CSV, or as .xlsx without a password"],
   ["1f8b", "compressed: unpack it with gunzip"],
   ["fffe0000", "in UTF-32: save it as UTF-8"],
 ];
 
 /** A file that can be read as text, any number of times. */
 export interface TextFile {
+  /** Its name in messages. */
   readonly path: string;
+  /** The location of its bytes, if that is not `path`. */
+  readonly storedAt?: string;
   readonly encoding: string;
   readonly signal: AbortSignal;
 }
@@ -43,15 +46,15 @@ export async function firstBytesOf(path: string, signal: AbortSignal): Promise<B
 }
 
 /** Detects the encoding. A byte order mark overrides `given`. `isGuessed` means that the file does not prove it. */
-export async function encodingOf(path: string, given: string | undefined, signal: AbortSignal) {
-  const start = await firstBytesOf(path, signal);
+export async function encodingOf(path: string, given: string | undefined, signal: AbortSignal, storedAt = path) {
+  const start = await firstBytesOf(storedAt, signal);
   const other = OTHER_KINDS.find(([hex]) => start.toString("hex", 0, 4).startsWith(hex));
   if (other !== undefined) throw unreadable(path, `the file is ${other[1]}`);
   const known = markedEncoding(start) ?? given ?? unmarkedUtf16(start);
   if (known !== undefined) return { encoding: known, isGuessed: false };
-  if (await isAllUtf8(path, signal)) return { encoding: "utf-8", isGuessed: false };
-  if (await looksWestern(path, signal)) return { encoding: "windows-1252", isGuessed: true };
-  throw await badBytes(path, undefined, signal);
+  if (await isAllUtf8(storedAt, signal)) return { encoding: "utf-8", isGuessed: false };
+  if (await looksWestern(storedAt, signal)) return { encoding: "windows-1252", isGuessed: true };
+  throw await badBytes(path, storedAt, undefined, signal);
 }
 
 /** Separators and digits have a zero byte in UTF-16, always on the same side. */
@@ -90,9 +93,14 @@ async function looksWestern(path: string, signal: AbortSignal): Promise<boolean>
 }
 
 /** Rereads the file with a slower decoder that reports the position of the invalid bytes. */
-async function badBytes(path: string, encoding: string | undefined, signal: AbortSignal): Promise<RingtideError> {
+async function badBytes(
+  path: string,
+  storedAt: string,
+  encoding: string | undefined,
+  signal: AbortSignal,
+): Promise<RingtideError> {
   try {
-    for await (const _ of decodeLines(piecesOf(path, signal), encoding)) signal.throwIfAborted();
+    for await (const _ of decodeLines(piecesOf(storedAt, signal), encoding)) signal.throwIfAborted();
   } catch (error) {
     if (!hasCode(error, "SQL_SYNTAX")) throw error;
     return unreadable(path, error.message);
@@ -102,11 +110,11 @@ async function badBytes(path: string, encoding: string | undefined, signal: Abor
 
 /** Yields the decoded text in pieces. `passed` receives the number of bytes read so far. */
 export async function* textOf(file: TextFile, passed?: (bytes: number) => void): AsyncGenerator<string> {
-  const { path, encoding, signal } = file;
+  const { path, storedAt = path, encoding, signal } = file;
   const decoder = new TextDecoder(encoding, { fatal: true });
   let bytes = 0;
   try {
-    for await (const piece of piecesOf(path, signal)) {
+    for await (const piece of piecesOf(storedAt, signal)) {
       yield decoder.decode(piece, { stream: true });
       bytes += piece.length;
       passed?.(bytes);
@@ -114,6 +122,6 @@ export async function* textOf(file: TextFile, passed?: (bytes: number) => void):
     yield decoder.decode();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
-    throw await badBytes(path, encoding, signal);
+    throw await badBytes(path, storedAt, encoding, signal);
   }
 }

@@ -78,6 +78,16 @@ export function suggestsTime(name: string): boolean {
 /** True for `Time`, and false for `Sunrise`. */
 export const namesClock = (name: string): boolean => CLOCK_NAME.test(bare(name));
 
+/** True for headers that differ only in the words for date and time, such as `From (date)` and `From (time)`. */
+function arePair(dateName: string, clockName: string): boolean {
+  const without = (name: string, word: RegExp): string | undefined => {
+    const text = name.slice(0, 100).toLowerCase();
+    return word.test(text) ? text.replace(word, "").replaceAll(/[^\p{L}\d]/gu, "") : undefined;
+  };
+  const rest = without(dateName, /date|datum|data|fecha/);
+  return rest !== undefined && rest === without(clockName, /time|tijd(?:stip)?|(?:uhr)?zeit|heure|h?ora/);
+}
+
 /** Returns the column after the time columns if only its ambiguous header kept it from being one of them. */
 export function doubtfulPart({ names, rows }: Table, { roles }: TimeColumns): number | undefined {
   const at = Math.max(...positionsOf({ roles })) + 1;
@@ -232,8 +242,11 @@ class Finder {
     const others = this.#open.filter((at) => !date.includes(at));
     const next = others.filter((at) => at === nextAt);
     const among = anywhere ? [...next, ...others] : next;
+    const nameOf = (at: number) => this.#table.names[at] ?? "";
     const isNamed = (at: number) =>
-      this.#isListed || (namesClock(this.#table.names[at] ?? "") && (at === nextAt || this.#words.get(at) !== ""));
+      this.#isListed ||
+      (namesClock(nameOf(at)) && (at === nextAt || this.#words.get(at) !== "")) ||
+      arePair(nameOf(nextAt - 1), nameOf(at));
     const clock = among.find(
       (at) =>
         (at === nextAt || isNamed(at)) &&

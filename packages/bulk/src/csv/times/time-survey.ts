@@ -41,6 +41,11 @@ interface Example {
 
 const placeOf = ({ line, text }: Example) => `line ${line}: ${shown(text)}`;
 
+export function isLikelyUnixTime(number: number, unit: keyof typeof NANOS): boolean {
+  const ms = (number * Number(NANOS[unit])) / 1e6;
+  return ms >= LIKELY_MS[0] && ms <= LIKELY_MS[1];
+}
+
 export interface TimeFacts {
   /** The file has the header of an export, so its numbers are raw timestamps. */
   readonly hasTicks: boolean;
@@ -173,10 +178,7 @@ export class TimeSurvey {
     if (hasTicks && isWhole) return undefined;
     if (this.#packed * 10 >= this.#numbers * 9 && (first.text.length > 4 || /y|jahr|date/i.test(header)))
       return `${placeOf(first)} could be a date without separators: pass --time-format ${PACKED.get(first.text.length)?.format}`;
-    const unit = (["s", "ms", "us", "ns"] as const).find((one) => {
-      const ms = (this.#largest * Number(NANOS[one])) / 1e6;
-      return ms >= LIKELY_MS[0] && ms <= LIKELY_MS[1];
-    });
+    const unit = (["s", "ms", "us", "ns"] as const).find((one) => isLikelyUnixTime(this.#largest, one));
     if (isWhole && (unit === precision || (hasTypes && this.#largest < 10_000))) return undefined;
     const number = Number(first.text.replace(",", "."));
     if (unit !== undefined) {

@@ -33,6 +33,8 @@ const ABBREVIATIONS = new Map(
     "-10:00": "HST",
   }).flatMap(([offset, names]) => names.split(" ").map((name) => [name, offset] as const)),
 );
+/** Unlike CET, these never stand for a region's time all year, so they mean their offset in a header too. */
+const SUMMER_TIME = /^(?:[A-Z]+DT|CEST|EEST|MESZ)$/;
 const ABBREVIATION = /^[A-Z]{2,4}T$/;
 
 /** Returns a zone's ISO suffix: an offset or a bracketed name. Returns undefined if the text is not a zone. */
@@ -48,7 +50,7 @@ export function zoneSuffix(text: string): string | undefined {
 export interface HeaderZone {
   /** The zone as spelled in the header. */
   readonly text: string;
-  /** The zone to apply. Undefined for an abbreviation: `CET` may or may not include daylight saving time. */
+  /** The zone to apply. Undefined for an abbreviation such as `CET`, which may or may not include daylight saving time. */
   readonly zone: string | undefined;
   /** The offset of such an abbreviation, if it is known. */
   readonly offset?: string | undefined;
@@ -63,8 +65,10 @@ export function zoneInHeader(header: string): HeaderZone | undefined {
   if (utc !== null) return { text: utc[0], zone: zoneSuffix(utc[0]) };
   const region = /(?:Africa|America|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc|US)\/[\w/+-]+/.exec(header)?.[0];
   if (region !== undefined) return { text: region, zone: isZone(region) ? region : undefined };
-  const text = header.split(/[^A-Za-z]+/).find((word) => word.length > 2 && isAbbreviation(word));
-  return text === undefined ? undefined : { text, zone: undefined, offset: ABBREVIATIONS.get(text) };
+  const [text, other] = header.split(/[^A-Za-z]+/).filter((word) => word.length > 2 && isAbbreviation(word));
+  if (text === undefined) return undefined;
+  const offset = ABBREVIATIONS.get(text);
+  return { text, zone: other === undefined && SUMMER_TIME.test(text) ? offset : undefined, offset };
 }
 
 function isAbbreviation(word: string): boolean {

@@ -1,0 +1,190 @@
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { crc32, deflateRawSync } from "node:zlib";
+import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
+import { writeXlsx } from "hucre/xlsx";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { CsvFile } from "./csv-files.ts";
+
+let node: TestNode;
+let directory: string;
+
+beforeAll(async () => {
+  directory = temporaryDirectory();
+  node = await startTestNode();
+});
+afterAll(async () => {
+  await node.end();
+  rmSync(directory, { recursive: true });
+});
+
+type Cell = string | number | boolean | Date | null;
+
+const fileOf = (content: Uint8Array) => new CsvFile(node.session, directory, content);
+const [T0, T1] = ["2026-03-13T00:00", "2026-03-13T09:00"];
+const [D0, D1] = [new Date(`${T0}Z`), new Date(`${T1}Z`)];
+const V = { v: [`${T0}=1`, `${T1}=2`] };
+const CSV = `Time,v\n${T0},1\n${T1},2\n`;
+const ROWS: Cell[][] = [
+  ["Time", "v"],
+  [D0, 1],
+  [D1, 2],
+];
+const workbookOf = (rows: Cell[][]) => writeXlsx({ sheets: [{ name: "Data", rows }] });
+
+/** Builds a ZIP file. `declared` replaces what its directory says about every entry. */
+function zipOf(
+  files: Record<string, string | Uint8Array>,
+  declared: { size?: number; crc?: number; flags?: number } = {},
+) {
+  const parts: Buffer[] = [];
+  const directoryParts: Buffer[] = [];
+  for (const [name, content] of Object.entries(files)) {
+    const packed = deflateRawSync(content, { level: 1 });
+    const fields = Buffer.alloc(26);
+    fields.writeUInt16LE(declared.flags ?? 0, 2);
+    fields.writeUInt16LE(8, 4);
+    fields.writeUInt32LE(declared.crc ?? crc32(content), 10);
+    fields.writeUInt32LE(packed.length, 14);
+    fields.writeUInt32LE(declared.size ?? Buffer.byteLength(content), 18);
+    fields.writeUInt16LE(name.length, 22);
+    const place = Buffer.alloc(14);
+    place.writeUInt32LE(Buffer.concat(parts).length, 10);
+    parts.push(Buffer.from("PK\x03\x04"), fields, Buffer.from(name), packed);
+    directoryParts.push(Buffer.from("PK\x01\x02\0\0"), fields, place, Buffer.from(name));
+  }
+  const end = Buffer.alloc(22);
+  end.write("PK\x05\x06");
+  for (const at of [8, 10]) end.writeUInt16LE(Object.keys(files).length, at);
+  end.writeUInt32LE(Buffer.concat(directoryParts).length, 12);
+  end.writeUInt32LE(Buffer.concat(parts).length, 16);
+  return Buffer.concat([...parts, ...directoryParts, end]);
+}
+
+describe("a workbook", () => {
+  it.each<[string, Cell[][], string, object]>([
+    ["with dates", ROWS, "", V],
+    [
+      "with a title, and a header of two lines",
+      [["Meter 7"], [], ["Time", "v\n1"], [D0, 1]],
+      "",
+      { '"v 1"': [`${T0}=1`] },
+    ],
+    [
+      "whose rows end early",
+      [
+        ["Time", "v", "ok"],
+        [D0, 1],
+        [D1, 2, true],
+      ],
+      "",
+      { ...V, ok: [`${T1}=true`] },
+    ],
+    [
+      "with commas and quotes",
+      [
+        ["Time", "t"],
+        [D0, 'a, "b"'],
+      ],
+      "",
+      { t: [`${T0}='a, "b"'`] },
+    ],
+    [
+      "with a number that looks like thousands",
+      [
+        ["Time", "v", "w"],
+        [D0, 1.234, "1,5"],
+      ],
+      "",
+      { v: [`${T0}=1.234`], w: [`${T0}=1.5`] },
+    ],
+    [
+      "with numbers among texts",
+      [
+        ["Time", "v"],
+        [D0, 1.234],
+        [D1, "1,5"],
+      ],
+      "--decimal comma",
+      { v: [`${T0}=1.234`, `${T1}=1.5`] },
+    ],
+  ])("%s", async (_, rows, flags, points) => {
+    const file = fileOf(await workbookOf(rows));
+    const { end, said } = await file.import(flags);
+    expect([end, await file.points()], said).toEqual(["whole", points]);
+  });
+
+  it.each([
+    ["1900", 46_094],
+    ["1904", 44_632],
+  ] as const)("with date and time apart, counted from %s", async (dateSystem, day) => {
+    const columns = [
+      { header: "Date", key: "d", numFmt: "yyyy-mm-dd" },
+      { header: "Time", key: "t", numFmt: "hh:mm" },
+      { header: "v", key: "v" },
+    ];
+    const data = [
+      { d: day, t: 0, v: 1 },
+      { d: day, t: 0.375, v: 2 },
+      { d: day, t: 1, v: 3 },
+    ];
+    const file = fileOf(await writeXlsx({ dateSystem, sheets: [{ name: "Data", columns, data }] }));
+    const { said } = await file.import();
+    expect(await file.points(), said).toEqual({ v: [...V.v, "2026-03-14T00:00=3"] });
+  });
+
+  it("names the sheets that it does not read, and the rows that it rejects by their number", async () => {
+    const rows = [["Time", "v(INT32)"], [], [D0, 1], [D1, "two"]];
+    const sheets = [
+      { name: "Cover", rows: [["Report"]] },
+      { name: "May", rows },
+    ];
+    const file = fileOf(await writeXlsx({ sheets }));
+    expect((await file.import()).said).toContain("reading sheet 'Cover', and not 'May'; --sheet chooses another");
+    expect((await file.import("--sheet June")).said).toContain("no sheet 'June'; it has 'Cover', 'May'");
+    expect((await file.import("--sheet May")).said).toContain("rejected: FILE: line 4");
+    const failed = `${file.path}.May.failed.csv`;
+    writeFileSync(failed, readFileSync(failed, "utf8").replaceAll("two", "2"));
+    expect([(await file.import("--sheet May", failed)).end, await file.points()]).toEqual(["whole", V]);
+  });
+
+  it("is refused if one shared text makes it huge", async () => {
+    const text = "x".repeat(30_000);
+    const file = fileOf(await workbookOf([["Time", "t"], ...Array.from({ length: 4000 }, () => [D0, text])]));
+    expect(await file.import()).toEqual({
+      end: "CSV_UNREADABLE",
+      said: expect.stringContaining("unpacked, it exceeds"),
+    });
+  });
+});
+
+describe("a ZIP archive", () => {
+  it("gives its only table, which may be a workbook", async () => {
+    for (const table of [{ "a/b.csv": CSV }, { "b.xlsx": await workbookOf(ROWS) }]) {
+      const file = fileOf(zipOf({ ...table, "__MACOSX/._b.csv": "x", "manual.pdf": "x" }));
+      expect((await file.import()).said).toContain("and not 'manual.pdf'");
+      expect(await file.points()).toEqual(V);
+    }
+  });
+
+  it("with several tables needs --entry", async () => {
+    const file = fileOf(zipOf({ "a.csv": "x", "b.csv": CSV }));
+    expect((await file.import()).said).toContain("--entry a.csv, --entry b.csv");
+    expect([(await file.import("--entry b.csv")).end, await file.points()]).toEqual(["whole", V]);
+  });
+
+  it.each([
+    ["is cut off", zipOf({ "a.csv": CSV }).subarray(0, 60), "damaged or incomplete"],
+    ["has a wrong checksum", zipOf({ "a.csv": CSV }, { crc: 1 }), "wrong checksum of 'a.csv'"],
+    ["has more than it declares", zipOf({ "a.csv": CSV }, { size: 10 }), "damaged or incomplete"],
+    ["declares too much", zipOf({ "a.csv": CSV }, { size: 2 ** 30 }), "unpacked, it exceeds 64"],
+    ["is a workbook that declares too much", zipOf({ "xl/workbook.xml": "x" }, { size: 2 ** 30 }), "exceeds 64"],
+    ["is a workbook that declares nothing", zipOf({ "xl/workbook.xml": "x" }, { size: 0 }), "too many bytes"],
+    ["has a password", zipOf({ "a.csv": CSV }, { flags: 1 }), "has a password"],
+    ["has another archive", zipOf({ "a.zip": zipOf({ "a.csv": CSV }) }), "another archive"],
+    ["has no table", zipOf({ "a.xml": "x", "b.html": "x" }), "no CSV file or .xlsx workbook; it has 'a.xml'"],
+  ])("that %s is refused", async (_, zip, message) => {
+    const file = fileOf(zip);
+    expect(await file.import()).toEqual({ end: "CSV_UNREADABLE", said: expect.stringContaining(message) });
+    expect(await file.points()).toEqual({});
+  });
+});
