@@ -18,7 +18,7 @@ const FIRST_STYLES = [
 ];
 
 /** A page that is loaded on demand has the name of its folder. */
-const SCRIPTS = ["app.js", "shared.js", "alerts.js", "dashboards.js", "explorer.js", "sql.js"];
+const SCRIPTS = ["app.js", "shared.js", "alerts.js", "dashboards.js", "explorer.js", "import.js", "sql.js"];
 
 function styles(): string {
   const paths = new Set([...FIRST_STYLES, ...globSync(join(SOURCES, "src/**/*.css")).toSorted()]);

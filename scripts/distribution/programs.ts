@@ -22,6 +22,7 @@ const ENTRIES = {
   salvage: "packages/tsfile/src/file/salvage.ts",
   "check-segments": "packages/raftlog/src/check-segments.ts",
   "long-statements": "packages/sql/src/long-statements.ts",
+  "import-worker": "packages/server/src/console/import/worker.ts",
   "tables-engine": "packages/tables/src/engine/main.ts",
   "tables-catalog": "packages/tables/src/catalog/main.ts",
 };
@@ -32,6 +33,7 @@ const ENGINES = /^@(?:duckdb|electric-sql)\//;
 /** Text replacements for modules that locate files by their own URL, so that they find the bundled entry instead. */
 const PLACES: Readonly<Record<string, readonly [string | RegExp, string]>> = {
   "packages/tables/src/execution/engines.ts": [/"\.\.\/(engine|catalog)\/main\.ts"/g, '"./tables-$1.js"'],
+  "packages/server/src/console/import/thread.ts": ['URL("./worker.ts"', 'URL("./import-worker.js"'],
   "packages/common/src/node/compute.ts": ['URL("./compute-worker.ts"', 'URL("./compute-worker.js"'],
   "packages/engine/src/writing/compact-task.ts": [
     "import.meta.url",

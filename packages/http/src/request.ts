@@ -93,8 +93,16 @@ export class IncomingRequest implements HttpRequest {
     return encoding === "gzip" || encoding === "x-gzip" ? "gzip" : undefined;
   }
 
-  async *chunks(waitForMemory: MemoryWait = (memory) => memory): AsyncGenerator<Uint8Array> {
-    for await (const chunk of this.#decoded()) {
+  chunks(waitForMemory: MemoryWait = (memory) => memory): AsyncGenerator<Uint8Array> {
+    return this.#streamed(waitForMemory, true);
+  }
+
+  binaryChunks(): AsyncGenerator<Uint8Array> {
+    return this.#streamed((memory) => memory, false);
+  }
+
+  async *#streamed(waitForMemory: MemoryWait, isText: boolean): AsyncGenerator<Uint8Array> {
+    for await (const chunk of this.#decoded(isText)) {
       const bytes = Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes);
       if (!this.#tryHoldStreamed(bytes)) await waitForMemory(this.#holdStreamed(bytes));
       yield chunk;
@@ -148,7 +156,7 @@ export class IncomingRequest implements HttpRequest {
     if (!this.#hasBody && this.encoding === "identity") return "";
     if (this.encoding === "identity" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
     const chunks: Uint8Array[] = [];
-    for await (const chunk of this.#decoded()) {
+    for await (const chunk of this.#decoded(true)) {
       if (this.#heldBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
       shape?.check(chunk);
       this.#hold(chunk.length);
@@ -188,21 +196,17 @@ export class IncomingRequest implements HttpRequest {
     await within(hold(), clock, MEMORY_WAIT_MS, () => budget.overloaded());
   }
 
-  #decoded(): AsyncIterable<Uint8Array> {
+  #decoded(isText: boolean): AsyncIterable<Uint8Array> {
     assert(!this.#isRead, "the body of a request is read only once");
     this.#isRead = true;
     this.#message.on("readable", this.#wait.wake);
     if (!this.#isReleased) this.#parts.invite?.();
-    return this.encoding === "gzip" ? gunzipped(() => this.#next()) : this.#plain();
+    return this.encoding === "gzip" ? gunzipped(() => this.#next()) : this.#plain(isText);
   }
 
-  async *#plain(): AsyncGenerator<Uint8Array> {
+  async *#plain(isText: boolean): AsyncGenerator<Uint8Array> {
     let chunk = await this.#next();
-    if (chunk?.[0] === 0x1f && chunk[1] === 0x8b)
-      throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
-    // Windows PowerShell saves files with this byte order mark by default.
-    if ((chunk?.[0] === 0xff && chunk[1] === 0xfe) || (chunk?.[0] === 0xfe && chunk[1] === 0xff))
-      throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
+    if (isText && chunk !== undefined) checkStartOfText(chunk);
     for (; chunk !== undefined; chunk = await this.#next()) yield chunk;
   }
 
@@ -218,6 +222,14 @@ export class IncomingRequest implements HttpRequest {
       await this.#wait.next(STALL_MS, "the body is incomplete: the client has sent nothing");
     }
   }
+}
+
+function checkStartOfText([first, second]: Uint8Array): void {
+  if (first === 0x1f && second === 0x8b)
+    throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
+  // Windows PowerShell saves files with this byte order mark by default.
+  if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff))
+    throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
 }
 
 function answered(): RingtideError {

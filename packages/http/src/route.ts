@@ -4,7 +4,7 @@ export type Method = "GET" | "POST";
 
 export type MemoryWait = (memory: Promise<void>) => Promise<void>;
 
-/** A request whose head has arrived. Its body can be read once, by one of the three methods. */
+/** A request whose head has arrived. Its body can be read once, by one of the four methods. */
 export interface HttpRequest {
   /** HEAD counts as GET. */
   readonly method: Method;
@@ -29,6 +29,8 @@ export interface HttpRequest {
    * `waitForMemory` wraps each wait for the node's limit on bodies, and may end it by rejecting.
    */
   chunks(waitForMemory?: MemoryWait): AsyncIterable<Uint8Array>;
+  /** Like `chunks`, for a file of any format. It is not refused for starting like UTF-16 or gzip. */
+  binaryChunks(): AsyncIterable<Uint8Array>;
   /** Declares that the route still holds only this much of the chunks, so that other requests can use the memory. */
   keepOnly(bytes: number): void;
   /** The whole body as text. Throws at once if it is longer than `maxBytes`. */

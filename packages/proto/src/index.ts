@@ -14,6 +14,7 @@ export type { JsonObject } from "./commands/parse.ts";
 export type * from "./console.ts";
 export type * from "./console-dashboards.ts";
 export type * from "./console-editor.ts";
+export type * from "./console-import.ts";
 export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";
 export type * from "./disks.ts";

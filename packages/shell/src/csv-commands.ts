@@ -1,21 +1,10 @@
 import { homedir } from "node:os";
 import { FORMULA_NOTE } from "@ringtide/bulk";
 import type { ReadOptions } from "@ringtide/bulk/csv";
-import {
-  exportRows,
-  importFile,
-  READ_FLAGS,
-  READ_NAMES,
-  type Running,
-  readOptionsOf,
-  requireQuery,
-  timeWriter,
-  withOwnNames,
-} from "@ringtide/bulk/csv";
+import { exportRows, importFile, parseReadFlags, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
 import type { Session } from "@ringtide/client";
-import { printable, RingtideError } from "@ringtide/common";
+import { printable } from "@ringtide/common";
 import { Progress } from "@ringtide/program";
-import yargs from "yargs";
 import type { Command } from "./commands.ts";
 import { runStatement, type ShellOptions } from "./statement.ts";
 
@@ -70,19 +59,7 @@ function optionsOf(text: string, { style }: ShellOptions): ReadOptions {
   const words = (text.match(/(?:'[^']*'|"[^"]*"|`[^`]*`|\S)+/g) ?? []).map((word) =>
     /^into$/i.test(word) ? "--into" : word.replace(/^(["'])(.*)\1$/, "$2"),
   );
-  try {
-    const flags = yargs(withOwnNames(words, READ_NAMES))
-      .options(READ_FLAGS)
-      .parserConfiguration({ "duplicate-arguments-array": false })
-      .help(false)
-      .version(false)
-      .strict()
-      .fail(false)
-      .parseSync();
-    // UTC is only the shell's display default, so it does not count as a zone that the user chose.
-    return readOptionsOf({ ...flags, zone: flags.zone ?? (style.zone === "UTC" ? undefined : style.zone) });
-  } catch (error) {
-    if (error instanceof RingtideError || !(error instanceof Error)) throw error;
-    throw new RingtideError("CONFIG_INVALID_VALUE", `\\import: ${error.message.replaceAll(/\s+/g, " ")}`);
-  }
+  const options = parseReadFlags(words);
+  // UTC is only the shell's display default, so it does not count as a zone that the user chose.
+  return { ...options, zone: options.zone ?? (style.zone === "UTC" ? undefined : style.zone) };
 }

@@ -131,7 +131,7 @@ describe.skipIf(!hasChromium)("the login form", () => {
     const page = await openConsole(cluster, { fragment: "#/overview" });
     await logIn(page, "nobody", PASSWORD);
     await page.getByText("This page needs the privilege MONITOR").waitFor();
-    expect(await pagesOf(page)).toEqual(["Dashboards", "Explorer", "SQL", "Alerts", "Deletions", "Connect"]);
+    expect(await pagesOf(page)).toEqual(["Dashboards", "Explorer", "SQL", "Alerts", "Deletions", "Import", "Connect"]);
   });
 
   it("keeps the logins of three nodes on one host apart", async () => {

@@ -15,6 +15,7 @@ export interface SeriesContents {
   /** The first and last value in the order of the file. */
   readonly first: string;
   last: string;
+  isConstant: boolean;
 }
 
 /** What an import would store. */
@@ -70,11 +71,14 @@ export class ContentsSurvey {
       const path = `${target.device}.${measurement}`;
       const known = this.#series.get(path);
       const last = textOf(values.at(-1));
+      const isConstant = values.every((value) => Object.is(value, values[0]));
       if (known !== undefined) {
         known.values += values.length;
         known.last = last;
+        known.isConstant &&= isConstant && last === known.first;
       } else if (this.#series.size === MAX_LISTED) this.#hasMoreSeries = true;
-      else this.#series.set(path, { path, type, unit, values: values.length, first: textOf(values[0]), last });
+      else
+        this.#series.set(path, { path, type, unit, values: values.length, first: textOf(values[0]), last, isConstant });
     }
   }
 }

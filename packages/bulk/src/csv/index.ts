@@ -1,9 +1,13 @@
+export type { ImportSession } from "../import-session.ts";
 export { isMissing, plainNumber } from "./columns/numbers.ts";
 export { exportRows, type Running, requireQuery } from "./export.ts";
+export { firstLinesOf, type Table, withTable } from "./files/table.ts";
 export { importFile } from "./import.ts";
+export { importTable, type Preview, previewTable } from "./import-table.ts";
 export { BATCH_FIELDS } from "./ingest/last-pass.ts";
 export { REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
-export { withOwnNames } from "./iotdb-flags.ts";
+export type { Place } from "./ingest/resume-position.ts";
+export { parseReadFlags, withOwnNames } from "./iotdb-flags.ts";
 export type { ReadOptions } from "./options.ts";
 export { newlineOf, SEPARATORS, sampleOf } from "./parsing/layout.ts";
 export { type CsvRecord, type Dialect, isBlank, recordsOf } from "./parsing/records.ts";

@@ -1,5 +1,8 @@
+import { RingtideError } from "@ringtide/common";
 import { withPasswordFlag } from "@ringtide/common/node";
-import { withListsJoined } from "./read-flags.ts";
+import yargs from "yargs";
+import type { ReadOptions } from "./options.ts";
+import { READ_FLAGS, READ_NAMES, readOptionsOf, withListsJoined } from "./read-flags.ts";
 
 const SHARED_NAMES = {
   "-help": "help",
@@ -26,4 +29,22 @@ export function withOwnNames(argv: readonly string[], own: Readonly<Record<strin
       );
   }
   return words;
+}
+
+/** Parses only the flags that control reading, for the shell and the console. */
+export function parseReadFlags(words: readonly string[]): ReadOptions {
+  try {
+    const flags = yargs(withOwnNames(words, READ_NAMES))
+      .options(READ_FLAGS)
+      .parserConfiguration({ "duplicate-arguments-array": false })
+      .help(false)
+      .version(false)
+      .strict()
+      .fail(false)
+      .parseSync();
+    return readOptionsOf(flags);
+  } catch (error) {
+    if (error instanceof RingtideError || !(error instanceof Error)) throw error;
+    throw new RingtideError("CONFIG_INVALID_VALUE", error.message.replaceAll(/\s+/g, " "));
+  }
 }

@@ -1,6 +1,5 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { flushCompileCache } from "node:module";
-import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
 import { loadTask } from "../inline-compute.ts";
@@ -8,6 +7,7 @@ import type { SharedFile } from "../ports/index.ts";
 import { systemClock } from "./clock.ts";
 import { createDisk } from "./disk.ts";
 import { diskError } from "./disk-errors.ts";
+import { lowerThreadPriority } from "./thread-priority.ts";
 
 export interface WorkerRequest {
   readonly module: string;
@@ -34,22 +34,7 @@ const ports = {
 const port = parentPort;
 assert(port !== null, "this module runs in a worker thread");
 
-/**
- * Lowers this thread's priority, because clients wait for the event loop but not for non-urgent tasks. Other processes
- * benefit only if they share this process's session or control group, because Linux divides CPU time evenly between
- * those.
- */
-function lowerPriority(): void {
-  // Only on Linux does each thread have its own priority. On other systems this would change the whole process.
-  if (process.platform !== "linux") return;
-  try {
-    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
-  } catch {
-    // A sandbox such as systemd's SystemCallFilter may forbid this. The thread then runs at normal priority.
-  }
-}
-
-if (workerData.isUrgent !== true) lowerPriority();
+if (workerData.isUrgent !== true) lowerThreadPriority();
 
 // `workerData` lives as long as the thread.
 workerData.ballast = new ArrayBuffer(workerData.ballastBytes);

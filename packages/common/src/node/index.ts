@@ -17,4 +17,5 @@ export * from "./nodes-to-ask.ts";
 export * from "./passwords.ts";
 export * from "./random.ts";
 export * from "./run-file.ts";
+export { lowerThreadPriority } from "./thread-priority.ts";
 export * from "./tls-flags.ts";

@@ -43,7 +43,7 @@ export function unreachable(): CallError {
 }
 
 /** Sends a GET, or a POST if there is a body. Throws `CallError`, or the signal's reason once it is aborted. */
-export async function send(url: string, body: string | undefined, signal?: AbortSignal): Promise<Response> {
+export async function send(url: string, body: string | Blob | undefined, signal?: AbortSignal): Promise<Response> {
   const method = body === undefined ? "GET" : "POST";
   const response = await fetch(url, { method, headers: HEADERS, body: body ?? null, signal: signal ?? null }).catch(
     () => void signal?.throwIfAborted(),

@@ -7,6 +7,7 @@ import { asCallError, type CallError, call, connection } from "../api/calls.ts";
 import type { Polled } from "../api/poll.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
+import { useFileDrops } from "../ui/dropped-file.ts";
 import { Icon } from "../ui/icon.tsx";
 import { Empty, ErrorNotice } from "../ui/parts.tsx";
 import { href, isWall, useRoute } from "../ui/route.ts";
@@ -24,6 +25,7 @@ export function Layout({ session, settings }: LayoutProps): JSX.Element {
   const route = useRoute();
   const page = PAGES.find(({ name }) => name === route.page);
   const main = useRef<HTMLElement>(null);
+  useFileDrops();
   useEffect(() => {
     document.title = `${page?.title ?? "Console"} · ${clusterName} · Ringtide`;
     main.current?.scrollTo(0, 0);

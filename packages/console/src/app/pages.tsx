@@ -26,6 +26,7 @@ export interface Page {
 
 const AlertsPage = lazy("The page", async () => (await import("../alerts/page.tsx")).AlertsPage);
 const SqlPage = lazy("The editor", async () => (await import("../sql/page.tsx")).SqlPage);
+const ImportPage = lazy("The page", async () => (await import("../import/page.tsx")).ImportPage);
 const DashboardsPage = lazy("The page", async () => (await import("../dashboards/page.tsx")).DashboardsPage);
 
 export const PAGES: readonly Page[] = [
@@ -38,6 +39,7 @@ export const PAGES: readonly Page[] = [
   { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },
   { name: "tasks", title: "Tasks", View: TasksPage, needs: "monitor" },
   { name: "deletions", title: "Deletions", View: DeletionsPage },
+  { name: "import", title: "Import", View: ImportPage },
   { name: "connect", title: "Connect", View: ConnectPage },
 ];
 

@@ -18,6 +18,9 @@ export function ConnectPage(): JSX.Element {
   const program = PROGRAMS.find((each) => each === named) ?? "curl";
   return (
     <>
+      <Notice tone="info">
+        Have a CSV file or a workbook? Drop it on any page, or <a href={href("import")}>choose the file</a>.
+      </Notice>
       <Card title="Connect a program" aside="The first write creates its database and series">
         <div>
           <Choice

@@ -12,6 +12,7 @@ const PATHS = {
   queries: "M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7v5l3 2",
   tasks: "M3 6l2 2 3-4M3 16l2 2 3-4M12 7h9M12 17h9",
   deletions: "M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13M10 11v5M14 11v5",
+  import: "M12 15V4M7 9l5-5 5 5M5 20h14",
   connect: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4",
   good: "M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M8 12l3 3 5-6",
   warning: "M12 4l9 16H3zM12 10v4M12 17v.1",

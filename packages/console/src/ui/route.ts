@@ -12,6 +12,7 @@ export type PageName =
   | "queries"
   | "tasks"
   | "deletions"
+  | "import"
   | "connect";
 
 export interface Route {

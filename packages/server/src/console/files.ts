@@ -20,6 +20,7 @@ const TYPES: Readonly<Record<string, string>> = {
   "alerts.js": "text/javascript",
   "dashboards.js": "text/javascript",
   "explorer.js": "text/javascript",
+  "import.js": "text/javascript",
   "sql.js": "text/javascript",
   "app.css": "text/css",
   "icon.svg": "image/svg+xml",

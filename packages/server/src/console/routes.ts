@@ -6,6 +6,8 @@ import { dashboardCalls } from "./dashboards/calls.ts";
 import { Downloads } from "./download.ts";
 import { EDITOR_CALLS } from "./editor.ts";
 import { consoleFileRoutes } from "./files.ts";
+import { importRoutes } from "./import/routes.ts";
+import type { Uploads } from "./import/uploads.ts";
 import type { ConsoleLogins } from "./login.ts";
 import { reportCalls } from "./reports.ts";
 
@@ -14,12 +16,14 @@ export function consoleRoutes(
   host: EndpointHost,
   readiness: Readiness,
   logins: ConsoleLogins,
+  uploads: Uploads,
 ): readonly Route<Caller>[] {
   const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...dashboardCalls(host.calls), ...reportCalls()];
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),
     ...new Downloads(host, logins).routes,
+    ...importRoutes(uploads, readiness),
     ...calls.map((call) => callRoute(call, readiness)),
   ];
 }

@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { diskError } from "@ringtide/common/node";
 import { REJECTS_SUFFIX } from "../ingest/rejected-rows.ts";
 import type { ReadOptions } from "../options.ts";
-import { firstBytesOf, unreadable } from "../parsing/text-file.ts";
+import { encodingOf, firstBytesOf, textOf, unreadable } from "../parsing/text-file.ts";
 import { maxUnpackedBytes, tooLarge, type Unpacking, writeUnpacked } from "./unpacked-file.ts";
 
 /* Turns the user's file into text that can be read several times: a workbook or an archive is unpacked once. */
 
 const ZIP_START = "504b0304";
+const MAX_SHOWN_CHARACTERS = 300;
 
 /** A text file, a sheet of a workbook, or a file in an archive. */
 export interface Table {
@@ -55,6 +56,20 @@ export async function withTable<T>(path: string, parts: TableParts, use: (table:
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** Returns the start of the table for display, with long lines truncated. */
+export async function firstLinesOf(
+  { path, storedAt, options }: Table,
+  count: number,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const { encoding } = await encodingOf(path, options.encoding, signal, storedAt);
+  for await (const start of textOf({ path, storedAt, encoding, signal }))
+    return start
+      .split(/\r*\n|\r/, count)
+      .map((line) => (line.length > MAX_SHOWN_CHARACTERS ? `${line.slice(0, MAX_SHOWN_CHARACTERS)}...` : line));
+  return [];
 }
 
 /** `isInner` means that the file was itself unpacked from an archive. */

@@ -43,10 +43,9 @@ export class LastPass {
     try {
       await this.#readAll();
       await this.#send();
+    } finally {
+      // If reading has failed or was stopped, the caller still needs the outcome of the last write.
       await this.#writing;
-    } catch (error) {
-      await this.#writing.catch(() => undefined);
-      throw error;
     }
     return this.#place;
   }

@@ -3,6 +3,7 @@ import { ENDPOINTS } from "@ringtide/common";
 import { BodyBudget, HttpServer, isFromConsole, type Route } from "@ringtide/http";
 import type { Caller, Endpoint, EndpointHost } from "@ringtide/session";
 import { consoleUrl } from "../../console/files.ts";
+import { Uploads } from "../../console/import/uploads.ts";
 import { ConsoleLogins } from "../../console/login.ts";
 import { consoleRoutes } from "../../console/routes.ts";
 import type { Pages } from "../../monitoring/pages.ts";
@@ -24,7 +25,7 @@ export function httpEndpoints(
   let budget: BodyBudget | undefined;
   const endpointOf = (
     endpoint: HttpEndpointName,
-    routes: (host: EndpointHost, browsers: ConsoleLogins) => readonly Route<Caller>[],
+    routes: (host: EndpointHost, browsers: ConsoleLogins, uploads: Uploads) => readonly Route<Caller>[],
   ): Endpoint => ({
     isEarly: true,
     async open(host) {
@@ -32,11 +33,12 @@ export function httpEndpoints(
       budget ??= new BodyBudget(config.memoryBudgetBytes * BODY_SHARE);
       const logIns = new HttpLogIns(host, endpoint);
       const browsers = new ConsoleLogins(host, dataDirectory);
+      const uploads = new Uploads(host, dataDirectory);
       const server = await HttpServer.open({
         clock,
         openPort,
         budget,
-        routes: () => routes(host, browsers),
+        routes: () => routes(host, browsers, uploads),
         logIn: (request, hasDeadline) =>
           endpoint === "http" && isFromConsole(request) ? browsers.logIn(request) : logIns.logIn(request, hasDeadline),
         limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
@@ -47,19 +49,24 @@ export function httpEndpoints(
         },
       });
       if (server !== undefined) logger.info(`serving HTTP on ${ENDPOINTS[endpoint].port}`, { ...server.address });
-      if (server !== undefined && endpoint === "http")
+      if (server !== undefined && endpoint === "http") {
+        await uploads.open();
         logger.info("serving the web console", { url: consoleUrl(server.address, config) });
+      }
       return {
         port: server?.address.port,
-        drain: async (graceMs) => server?.drain(graceMs),
+        drain: async (graceMs) => void (await Promise.all([server?.drain(graceMs), uploads.close()])),
         close: async (graceMs) => server?.close(graceMs),
       };
     },
   });
   return {
-    http: endpointOf("http", (host, browsers) => [
+    http: endpointOf("http", (host, browsers, uploads) => [
       ...httpPortRoutes(host, pages),
-      ...consoleRoutes(host, readiness, browsers).map((route) => ({ ...route, isUnlisted: route.path !== "/" })),
+      ...consoleRoutes(host, readiness, browsers, uploads).map((route) => ({
+        ...route,
+        isUnlisted: route.path !== "/",
+      })),
     ]),
     influx: endpointOf("influx", influxPortRoutes),
   };

@@ -1,0 +1,70 @@
+/* The messages of the console's import page. */
+
+/** The body of `POST console/import/begin`. The file follows as the body of `POST console/import/upload?id=ID`. */
+export interface ImportBeginning {
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** For the dates of a file that names no time zone. */
+  readonly zone: string;
+}
+
+/** The response to `GET console/import/state?id=ID`, and to the calls that change it. */
+export interface ImportState {
+  readonly id: string;
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** The values of `--into` and `--zone` if neither the flags nor the file give them. */
+  readonly defaults: { readonly into: string; readonly zone: string };
+  /** The flags of `import-csv` that the last preview had, as `--name=value`. An import uses the same. */
+  readonly flags: readonly string[];
+  /** The step that runs, or ran last. */
+  readonly step: "upload" | "preview" | "import";
+  readonly isRunning: boolean;
+  /** The progress of the upload or of the current pass over the file. */
+  readonly progress: { readonly bytes: number; readonly totalBytes: number; readonly isWriting: boolean } | undefined;
+  /** Those of the step. */
+  readonly notices: readonly string[];
+  /** Why the step failed. A step that the user stopped has none. */
+  readonly error: { readonly code: string; readonly message: string } | undefined;
+  /** The sheets of a workbook, and the tables of an archive. */
+  readonly choices: { readonly sheet?: readonly string[]; readonly entry?: readonly string[] };
+  /** The start of the file, with long lines truncated. */
+  readonly lines: readonly string[];
+  readonly preview: ImportPreview | undefined;
+  /** Set once writing has begun. */
+  readonly written: { readonly rows: number; readonly rejected: number; readonly line: number } | undefined;
+  /** A write has failed, so some rows after `written.line` may be stored too. */
+  readonly mayHaveWrittenMore: boolean;
+  /** Set when the import is complete. */
+  readonly result: ImportCounts | undefined;
+}
+
+export interface ImportCounts {
+  readonly stored: number;
+  readonly expired: number;
+  readonly repeated: number;
+  readonly empty: number;
+  readonly rejected: number;
+  readonly isWhole: boolean;
+}
+
+export interface ImportPreview extends ImportCounts {
+  readonly series: readonly ImportedSeries[];
+  readonly hasMoreSeries: boolean;
+  /** The earliest and latest timestamp, as numbers and as dates in `zone`. */
+  readonly range: { readonly from: string; readonly to: string; readonly dates: readonly string[] } | undefined;
+  readonly zone: string;
+  readonly headerLine: number | undefined;
+  /** Tells whether the import has reported something that its preview did not. */
+  readonly noticeCount: number;
+}
+
+export interface ImportedSeries {
+  readonly path: string;
+  readonly type: string;
+  readonly unit: string | undefined;
+  readonly values: number;
+  readonly first: string;
+  readonly last: string;
+  readonly isConstant: boolean;
+}

@@ -1,0 +1,236 @@
+/** The console's import page, from an empty node on. The tests build on each other. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import type { ImportState } from "@ringtide/proto";
+import { eventually } from "@ringtide/testkit/testing";
+import { writeXlsx } from "hucre/xlsx";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { basic, send, urlOf } from "../http/support.ts";
+import { button, plotOf } from "./plot-support.ts";
+import { MARKUP } from "./sql-support.ts";
+import { accessibilityProblems, hasChromium, logIn, NODE_DOWN, openConsole } from "./support.ts";
+import { goTo, rowsOf } from "./tables.ts";
+
+const PASSWORD = "a secret";
+const START_MS = Date.UTC(2021, 5, 1);
+const HOUR_MS = 3_600_000;
+const OVERFLOW = "document.querySelector('main').scrollWidth - document.querySelector('main').clientWidth";
+
+let cluster: LocalClusterState;
+let rootHeaders: Record<string, string> = {};
+
+beforeAll(async () => {
+  cluster = await startTestCluster({ nodes: 1 });
+});
+afterAll(() => endTestCluster(cluster));
+
+/** Returns the last line of the result. */
+async function asRoot(sql: string): Promise<string> {
+  const { status, text } = await send(`${urlOf(cluster)}/sql?format=csv`, sql, rootHeaders);
+  expect(status, text).toBe(200);
+  return text.trimEnd().split("\n").at(-1) ?? "";
+}
+
+async function drop(page: Page, name: string, content: Uint8Array): Promise<void> {
+  await page.getByRole("heading", { level: 1 }).waitFor();
+  const dataTransfer = await page.evaluateHandle(`(() => {
+    const transfer = new DataTransfer();
+    transfer.items.add(new File([new Uint8Array(${JSON.stringify([...content])})], ${JSON.stringify(name)}));
+    return transfer;
+  })()`);
+  await page.getByRole("main").dispatchEvent("drop", { dataTransfer });
+}
+
+async function choose(page: Page, name: string, buffer: Buffer): Promise<void> {
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, "Choose a file").click()]);
+  await chooser.setFiles({ name, mimeType: "text/csv", buffer });
+}
+
+async function inspect(page: Page, name: string): Promise<void> {
+  for (const [colorScheme, width] of [
+    ["dark", 360],
+    ["light", 1280],
+  ] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 800 });
+    await page.locator(`[data-theme=${colorScheme}]`).waitFor();
+    await expect.poll(() => page.evaluate(OVERFLOW)).toBe(0);
+    expect(await accessibilityProblems(page), name).toEqual([]);
+    const directory = process.env["SCREENSHOTS"];
+    if (directory) await page.screenshot({ path: join(directory, `import-${name}-${width}.png`), fullPage: true });
+  }
+}
+
+/** A file of several batches, whose second half belongs to another device. */
+function twoDevices(rows: number): Buffer {
+  const lines = Array.from({ length: rows }, (_, i) => `${START_MS + i},${i < rows / 2 ? "a" : "b"},${i}\n`);
+  return Buffer.from(`Time,Device,v\n${lines.join("")}`);
+}
+
+describe.skipIf(!hasChromium)("in a browser", () => {
+  it("a dropped workbook becomes a plot of its time range, and a saved dashboard", async () => {
+    const rows = Array.from({ length: 48 }, (_, i) => [new Date(START_MS + i * HOUR_MS), i, 20 + Math.sin(i / 4)]);
+    const sheets = [{ name: "June", rows: [["Hall 1"], ["Time", "No", "Temperature (°C)"], ...rows] }];
+    const page = await openConsole(cluster, { timezoneId: "Europe/Berlin" });
+    await page.getByRole("link", { name: "choose the file" }).waitFor();
+    await drop(page, "hall 1.xlsx", await writeXlsx({ sheets }));
+    await page.getByText("48 rows from 2021-06-01 00:00:00 +02:00 to 2021-06-02 23:00:00 +02:00").waitFor();
+    expect((await rowsOf(page, "Series of the file"))[1]).toMatch(
+      /^root.imports.hall_1."Temperature \(°C\)".*DOUBLE.*°C.*48/,
+    );
+    expect(await asRoot("COUNT TIMESERIES root")).toBe("0");
+    await inspect(page, "preview");
+    await page.getByLabel("Device", { exact: true }).fill("root.plant.hall");
+    expect(await button(page, "Import").isDisabled()).toBe(true);
+    await button(page, "Update preview").click();
+    await page.getByText("root.plant.hall.No").waitFor();
+    await button(page, "Import").click();
+    await plotOf(page).locator("canvas").waitFor();
+    const shown = new URLSearchParams(page.url().replace(/.*\?/, ""));
+    expect(shown.getAll("series")).toEqual(['root.plant.hall."Temperature (°C)"']);
+    expect(Number(shown.get("from"))).toBe(START_MS - 2 * HOUR_MS);
+    await button(page, "Add to dashboard").click();
+    await page.getByRole("textbox", { name: "Name" }).fill("Hall");
+    await button(page, "Add").click();
+    await page.waitForURL(/#\/dashboards\?id=/);
+    await page.reload();
+    await page.getByRole("article").locator("canvas").waitFor();
+    await goTo(page, "Import");
+    await page.getByText("Imported 48 rows.").waitFor();
+  });
+
+  it("an ambiguous file offers the corrections, keeps markup as text, and returns its rejected rows", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import", timezoneId: "Asia/Tokyo" });
+    await button(page, "Choose a file").waitFor();
+    await inspect(page, "empty");
+    const text = `\ufeffTime (UTC)\tv\tnote\n03/04/2021\t1\t${MARKUP}\n04/04/2021\tBad\t\n05/04/2021\t2\t\nSum\t3\t\n`;
+    await choose(page, "days.csv", Buffer.from(text, "utf16le"));
+    await button(page, "Use --dates mdy").waitFor();
+    await inspect(page, "ambiguous");
+    await button(page, "Use --dates dmy").click();
+    await button(page, "Use --null Bad").click();
+    await page.getByText("from 2021-04-03 00:00:00 UTC").waitFor();
+    expect((await rowsOf(page, "Series of the file"))[1]).toContain(MARKUP);
+    await button(page, "Import").click();
+    await page.getByText("Imported 2 rows. Rejected: 1 row. Without values: 1 row.").waitFor();
+    await inspect(page, "done");
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      button(page, "Download 1 rejected row").click(),
+    ]);
+    expect(readFileSync(await download.path(), "utf8")).toContain("\tSum\t3");
+  });
+});
+
+describe("with passwords", () => {
+  const cookies = new Map<string, string>();
+  const post = (user: string, name: string, body?: object | string) =>
+    send(`${urlOf(cluster)}/console/${name}`, typeof body === "object" ? JSON.stringify(body) : body, {
+      "ringtide-console": "1",
+      cookie: cookies.get(user) ?? "",
+    });
+  const stateOf = async (user: string, id: string) =>
+    JSON.parse((await post(user, `import/state?id=${id}`)).text) as ImportState;
+  const settled = async (user: string, id: string): Promise<ImportState> => {
+    await eventually("the step has ended", async () => !(await stateOf(user, id)).isRunning);
+    return stateOf(user, id);
+  };
+  const begin = (user: string, sizeBytes: number) =>
+    post(user, "import/begin", { name: "f.csv", sizeBytes, zone: "UTC" });
+
+  async function upload(user: string, text: string): Promise<ImportState> {
+    const { id } = JSON.parse((await begin(user, Buffer.byteLength(text))).text) as ImportState;
+    await post(user, `import/upload?id=${id}`, text);
+    return settled(user, id);
+  }
+
+  beforeAll(async () => {
+    await asRoot(`ALTER USER root SET PASSWORD '${PASSWORD}'`);
+    rootHeaders = basic("root", PASSWORD);
+    await asRoot("CREATE DATABASE root.site");
+    for (const user of ["ann", "bob", "eve"]) await asRoot(`CREATE USER ${user} '${PASSWORD}'`);
+    await asRoot("GRANT USER ann PRIVILEGES INSERT_TIMESERIES ON root.site.ann");
+    await asRoot("GRANT USER bob PRIVILEGES INSERT_TIMESERIES ON root.site.two.a");
+    for (const user of ["root", "ann", "eve"]) {
+      const { headers } = await post(user, "login", { user, password: PASSWORD });
+      cookies.set(user, headers.get("set-cookie")?.split(";")[0] ?? "");
+    }
+  });
+
+  it("refuses a user who may insert nowhere, and a file above the limit or of another size", async () => {
+    expect((await begin("eve", 10)).status).toBe(403);
+    expect((await begin("root", 2 ** 31 + 1)).status).toBe(413);
+    const { id } = JSON.parse((await begin("root", 5)).text) as ImportState;
+    await post("root", `import/upload?id=${id}`, "Time,v\n2021-01-01,1\n");
+    expect((await stateOf("root", id)).error?.message).toContain("the file has changed");
+    expect((await post("root", "import/run", { id })).status).toBe(400);
+  });
+
+  it("imports with the user's privileges, and hides the file from others", async () => {
+    const { id, preview } = await upload("ann", "Time,v (kW)\n2021-01-01,1\n");
+    expect(preview?.series).toMatchObject([{ path: 'root.site.ann.f."v (kW)"' }]);
+    expect([await stateOf("root", id), (await post("eve", "import/run", { id })).status]).toEqual([{}, 400]);
+    await post("ann", "import/preview", { id, flags: ["--into=root.site.other"] });
+    expect((await settled("ann", id)).notices.at(-1)).toContain("needs the privilege INSERT_TIMESERIES");
+    await post("ann", "import/run", { id });
+    expect((await settled("ann", id)).error?.code).toBe("NO_PERMISSION");
+    await post("ann", "import/preview", { id, flags: [] });
+    await settled("ann", id);
+    await post("ann", "import/run", { id });
+    const { result, notices } = await settled("ann", id);
+    expect([result?.stored, notices.at(-1)]).toEqual([
+      1,
+      expect.stringMatching(/1 unit could not be stored.*ALTER_TIMESERIES/),
+    ]);
+    expect(await asRoot("COUNT TIMESERIES root.site")).toBe("1");
+  });
+
+  it("takes the paths and types of an export", async () => {
+    const { id } = await upload("root", "Time,root.export.d.day(DATE)\n5,2021-02-03\n");
+    await post("root", "import/run", { id });
+    await settled("root", id);
+    expect(await asRoot("SELECT day FROM root.export.d")).toMatch(/,2021-02-03$/);
+  });
+
+  it("a stopped import has stored exactly what it says, and continues", async () => {
+    const { id } = await upload("root", twoDevices(300_000).toString());
+    const count = async () =>
+      (await asRoot("SELECT count(v) FROM root.imports.f.* GROUP BY LEVEL = 2")).split(",").at(-1);
+    await post("root", "import/run", { id });
+    await eventually("rows are stored", async () => Boolean((await stateOf("root", id)).written?.rows));
+    await post("root", "import/stop", { id });
+    const { written, mayHaveWrittenMore } = await stateOf("root", id);
+    if (!mayHaveWrittenMore) expect(await count()).toBe(String(written?.rows));
+    await post("root", "import/run", { id });
+    expect([(await settled("root", id)).result?.stored, await count()]).toEqual([300_000, "300000"]);
+  });
+
+  it.skipIf(!hasChromium)("an interrupted import says what it has stored, even after a crash of the node", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import", expectedErrors: [NODE_DOWN, /status of 503/] });
+    await logIn(page, "bob", PASSWORD);
+    await choose(page, "two.csv", twoDevices(100_000));
+    await button(page, "Import").waitFor();
+    await page.getByLabel("Device", { exact: true }).fill("root.site.two");
+    await button(page, "Update preview").click();
+    await page.getByText("root.site.two.b.v: choose another device").waitFor();
+    await button(page, "Import").click();
+    const said = await page.getByText("The import has stopped.").textContent();
+    const [stored = "", rows = ""] =
+      /([\d,]+) rows stored, up to line [\d,]+\. Some later rows may be stored too/.exec(said ?? "") ?? [];
+    expect(await asRoot(`SELECT count(v) FROM root.site.two.a WHERE v < ${rows.replace(",", "")}`)).toBe(
+      rows.replace(",", ""),
+    );
+    await inspect(page, "stopped");
+    await killNode(cluster.directory, 1);
+    await restartNode(cluster.directory, 1);
+    await page.reload();
+    await page
+      .getByText(/The node has restarted/)
+      .getByText(stored)
+      .waitFor();
+    expect(existsSync(join(cluster.nodes[0]?.dataDirectory ?? "", "console-uploads"))).toBe(false);
+  });
+});
