@@ -47,7 +47,8 @@ export interface Settings {
 export function useSettings(): Settings {
   const zone = useSetting("zone", ZONES, LOCAL_ZONE);
   const chosenTheme = useSetting("theme", THEMES, "system");
-  const [isSystemDark, setSystemDark] = useState(DARK.matches);
+  // Reading `matches` in a later render can make Chromium skip the change event.
+  const [isSystemDark, setSystemDark] = useState(() => DARK.matches);
   useEffect(() => DARK.addEventListener("change", () => setSystemDark(DARK.matches)), []);
   const theme = chosenTheme.value !== "system" ? chosenTheme.value : isSystemDark ? "dark" : "light";
   useLayoutEffect(() => document.documentElement.setAttribute("data-theme", theme), [theme]);
