@@ -85,22 +85,8 @@ it("has no notice for names and codes", async () => {
   expect(notices).toEqual([]);
 });
 
-it.each([
-  [",,,kW,", 1],
-  ["-,-,-,[kW],yyyy-mm-dd", 1],
-  ["(text),,,1/min,\n,,,Avg,", 2],
-])("skips the units %j, and says so", async (units, count) => {
-  const notices: string[] = [];
-  const data = "p1,Acme,,9.5,1970-01-02\np2,Borg,,10,1970-01-20\n";
-  const header = "pump,maker,note,power,since\n";
-  expect(await read(`${header}${units}\n${data}`, notices)).toEqual(await read(header + data));
-  expect(notices).toEqual(
-    [2, 3].slice(0, count).map((line) => `a.csv: line ${line} is a row of units, and is skipped`),
-  );
-});
-
-it.each(["p0,unknown", ",5 bar", "-,-", "pump,kW"])(
-  "keeps the row %j, which may be data, with a notice",
+it.each(["p0,unknown", ",5 bar", "-,-", "pump,kW", "(spare),unknown", "-,[kW]"])(
+  "keeps the row %j, which may be data or units, with a notice",
   async (row) => {
     const notices: string[] = [];
     expect((await read(`name,power\n${row}\np1,9\n`, notices))[1]).toEqual(["power", "text", row.split(",")[1], "9"]);

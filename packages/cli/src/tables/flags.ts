@@ -33,9 +33,7 @@ export const TABLES_FLAGS = {
   "max-engines": count(
     "maximum number of DuckDB processes; each runs one statement at a time (default: 2 to 4, by memory)",
   ),
-  "engine-memory": text(
-    "memory limit of each DuckDB process, in bytes, MiB or GiB (default: together, half of the memory)",
-  ),
+  "engine-memory": text("memory limit of each DuckDB process, in bytes, MiB or GiB (default: 1GiB or more, by memory)"),
   "max-scan-rows": { ...count("maximum number of rows that a statement reads"), default: 100_000_000 },
   timeout: { ...count("statement timeout in ms"), default: 300_000 },
 } as const;

@@ -131,7 +131,8 @@ async function* produce(connection: Connection, portal: Portal, signal: AbortSig
       if (part.kind === "columns") checkColumns(part.columns, description?.columns, formats.length);
       if (part.kind === "rows") connection.session.requireMemory(part.bytes.length);
       if (part.kind === "setting") connection.session.set(part.name, part.value, part.isLocal);
-      else if (part.kind !== "notice" || connection.session.shows("notice")) yield part;
+      // These notices say that a result may be stale or misleading, so they are hidden only together with warnings.
+      else if (part.kind !== "notice" || connection.session.shows("warning")) yield part;
     }
   } catch (error) {
     rethrow(error, command.query);

@@ -27,9 +27,14 @@ const HINT = "Use FM, 9, 0, a comma or G, a point or D, and one of S, SG, MI and
 /** PostgreSQL prints at most this many digits of a floating-point number. */
 const FLOAT_DIGITS: Readonly<Record<string, number>> = { float4: 6, float8: 15 };
 
+function isNumberFormat(pattern: string): boolean {
+  const [, , , whole, fraction] = FORMAT.exec(pattern.replace(/^FM/i, "")) ?? [];
+  return whole !== undefined || fraction !== undefined;
+}
+
 function callFormatter({ operands: [value, format] }: CallSite): Expression | undefined {
   // The types of DuckDB's own functions, such as median, are unknown here, so the format decides.
-  const type = typeOf(value) || (/^(FM)?[^A-Z]*[90]/i.test(textOf(format) ?? "") ? "float8" : "");
+  const type = typeOf(value) || (isNumberFormat(textOf(format) ?? "") ? "float8" : "");
   if (!/^(int|float|numeric)/.test(type)) return undefined;
   const pattern = textOf(format) ?? refuse("a format that is not a constant");
   if (pattern !== "") parseFormat(pattern);

@@ -19,10 +19,12 @@ export const TIME_MACROS: readonly string[] = [
   `date_bin(step, t, origin) AS pg._bin(if(date_trunc('month', step::INTERVAL) = '0s' AND step::INTERVAL > '0s',
     epoch_us(step::INTERVAL), error('date_bin needs a positive interval without months or years')), t, origin)`,
   // DuckDB counts buckets below a day from the zone's winter time. Here, their boundaries are local times all year.
-  // A boundary that occurs twice means its second occurrence, unless the time precedes that.
-  `_bucket_start(t, z, local, start) AS if(timezone(z, start) <= t, timezone(z, start),
+  // A boundary that occurs twice means its second occurrence, unless the time precedes that. A day has only one start.
+  `_boundary(width, z, start) AS if(width::INTERVAL < INTERVAL 1 DAY, timezone(z, start),
+    least(timezone(z, start), make_timestamptz(epoch_us(timezone(z, start - to_microseconds(1))) + 1)))`,
+  `_bucket_start(width, t, z, local, start) AS if(pg._boundary(width, z, start) <= t, pg._boundary(width, z, start),
     make_timestamptz(epoch_us(t) - epoch_us(local) + epoch_us(start)))`,
-  `_bucket_in_zone(width, t, z, origin := NULL, shift := NULL) AS pg._bucket_start(t, z, timezone(z, t),
+  `_bucket_in_zone(width, t, z, origin := NULL, shift := NULL) AS pg._bucket_start(width, t, z, timezone(z, t),
     time_bucket(width::INTERVAL, timezone(z, t) - coalesce(shift::INTERVAL, '0s'), coalesce(timezone(z, origin::TIMESTAMPTZ),
       TIMESTAMP '2000-01-03')) + coalesce(shift::INTERVAL, '0s'))`,
   // DuckDB's fields are integers.
@@ -101,7 +103,9 @@ function bucketInZone({ node, notices }: CallSite): Expression | undefined {
   const [width, time, zone, origin, offset] = BUCKET_ARGUMENTS.map(
     (name) => node.arguments[names.indexOf(name)]?.expression,
   );
-  if (!width || !time || !zone || !["text", ""].includes(typeOf(zone))) return undefined;
+  // The types of DuckDB's own functions are unknown here. In this place, they give an origin or an offset.
+  const isZone = typeOf(zone) === "text" || (typeOf(zone) === "" && zone?.class !== "FUNCTION");
+  if (!width || !time || !zone || !isZone) return undefined;
   if (names.some((name, index) => !BUCKET_ARGUMENTS.includes(name ?? "") || names.indexOf(name) < index))
     refuse("this form of time_bucket", `Its arguments are ${BUCKET_ARGUMENTS.join(", ")}.`);
   if (isAmbiguousZone(textOf(zone)))

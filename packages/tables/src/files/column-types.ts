@@ -56,7 +56,7 @@ function parseTime(text: string, type: ColumnType, order: "dmy" | "mdy"): number
 }
 
 /** Whether a column of such values would not be text. */
-export function isTyped(text: string): boolean {
+function isTyped(text: string): boolean {
   return FORMATS.some(({ parse }) => parse(text) !== undefined);
 }
 

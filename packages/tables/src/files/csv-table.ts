@@ -16,7 +16,7 @@ import {
 import { counted } from "@ringtide/common";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { Batch, TableColumn, Vector } from "../base/tables.ts";
-import { isTyped, TypeInference, type ValueFormat } from "./column-types.ts";
+import { TypeInference, type ValueFormat } from "./column-types.ts";
 
 export interface CsvTable {
   readonly columns: readonly TableColumn[];
@@ -30,19 +30,15 @@ export interface CsvTable {
 interface Layout {
   readonly dialect: Dialect;
   readonly header: CsvRecord;
-  /** The rows between the header and the data. */
-  readonly unitRows: readonly CsvRecord[];
 }
 
-/** As many as the importer skips. */
-const MAX_UNIT_ROWS = 4;
 const BAD_QUOTES = "has a quote that is not closed, or is followed by other text";
 
 export async function readCsvTable(path: string, signal: AbortSignal): Promise<CsvTable> {
   const { encoding, isGuessed } = await encodingOf(path, undefined, signal);
   const file: TextFile = { path, encoding, signal };
   const layout = await findLayout(file);
-  const { header, dialect, unitRows } = layout;
+  const { header, dialect } = layout;
   if (header.fields.length === 0) throw unreadable(path, `line ${header.line} ${BAD_QUOTES}`);
   if (widthOf(header) > MAX_COLUMNS) throw unreadable(path, `line ${header.line} has more than ${MAX_COLUMNS} columns`);
   const titles = header.fields.slice(0, widthOf(header)).map((title, at) => title.trim() || `column${at + 1}`);
@@ -65,7 +61,7 @@ export async function readCsvTable(path: string, signal: AbortSignal): Promise<C
     ({ whyText }, at) =>
       whyText && `"${titles[at]}" is text, so min, max, ORDER BY and comparisons are alphabetical: ${whyText}`,
   );
-  const notices = unitRows.map(({ line }) => `line ${line} is a row of units, and is skipped`);
+  const notices: string[] = [];
   if (header.line > 1) notices.push(`line ${header.line} is the header, and the lines above it are skipped`);
   if (isGuessed) notices.push(`the file is not UTF-8, and is read as ${encoding}`);
   return { columns, batches, notices, columnNotices };
@@ -91,37 +87,15 @@ async function findLayout(file: TextFile): Promise<Layout> {
     const width = widthOf(header);
     const fitting = sample.filter((one) => one.fields.length >= width && widthOf(one) <= width).length;
     // The comma loses a tie, because it also occurs in numbers and in text.
-    const unitRows = unitRowsIn(sample.filter(({ line }) => line > header.line));
-    layouts.push({ dialect, header, unitRows, score: width < 2 ? 0 : fitting - (separator === "," ? 0.5 : 0) });
+    layouts.push({ dialect, header, score: width < 2 ? 0 : fitting - (separator === "," ? 0.5 : 0) });
   }
   return layouts.reduce((best, layout) => (layout.score > best.score ? layout : best));
 }
 
-/**
- * Returns the leading rows that have words above numbers and times, and nothing above text. A row with a name in a
- * text column may be data whose values are unknown, so it stays.
- */
-function unitRowsIn(records: readonly CsvRecord[]): readonly CsvRecord[] {
-  const hasValue = ({ fields }: CsvRecord): boolean => fields.some((field) => isTyped(field.trim()));
-  const count = records.slice(0, MAX_UNIT_ROWS + 1).findIndex(hasValue);
-  const data = records[count]?.fields ?? [];
-  if (data.length < 2) return [];
-  const describesData = ({ fields }: CsvRecord): boolean => {
-    const words = [...fields.map((field) => field.trim()).entries()].filter(([, text]) => !/^-*$/.test(text));
-    const isUnit = ([at, text]: [number, string]): boolean =>
-      /^[[(].*[\])]$/.test(text) || (isTyped(data[at]?.trim() ?? "") && !/^[+-]?\d(?!\/)/.test(text));
-    return words.some(([, text]) => !isMissing(text)) && words.every(isUnit);
-  };
-  const rows = records.slice(0, count);
-  return rows.every(describesData) ? rows : [];
-}
-
-async function* dataRecords(file: TextFile, layout: Layout): AsyncGenerator<readonly CsvRecord[]> {
-  const { dialect, header, unitRows } = layout;
-  const lastHeaderLine = (unitRows.at(-1) ?? header).line;
+async function* dataRecords(file: TextFile, { dialect, header }: Layout): AsyncGenerator<readonly CsvRecord[]> {
   const width = widthOf(header);
   for await (const all of recordsOf(file, dialect)) {
-    const records = all.filter((record) => record.line > lastHeaderLine && !isBlank(record));
+    const records = all.filter((record) => record.line > header.line && !isBlank(record));
     const bad = records.find((record) => record.fields.length < width || widthOf(record) > width);
     if (bad?.fields.length === 0) throw unreadable(file.path, `line ${bad.line} ${BAD_QUOTES}`);
     if (bad !== undefined)

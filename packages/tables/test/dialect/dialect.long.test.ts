@@ -59,6 +59,10 @@ describe("TimescaleDB's functions", () => {
     ["'3 months', t, timezone => 'Europe/Paris'", "2024-07-01 00:30+02", "2024-07-01 00:00:00+02"],
     [`'8 hours', t, 'Europe/Paris', "offset" => '6 hours'`, "2024-07-01 13:00+02", "2024-07-01 06:00:00+02"],
     ["'1 week', t, 'Europe/Paris', '2024-01-07 00:00+01'", "2024-07-01 13:00+02", "2024-06-30 00:00:00+02"],
+    ["'1 day', t, 'Atlantic/Azores'", "2024-10-27 00:30+00", "2024-10-27 02:00:00+02"],
+    ["'1 day', t, 'Atlantic/Azores'", "2024-10-27 12:30+00", "2024-10-27 02:00:00+02"],
+    ["'1 day', t, 'Atlantic/Azores'", "2024-03-31 12:30+00", "2024-03-31 03:00:00+02"],
+    ["'6 hours', t, epoch_ms(0)", "2024-07-01 12:30+02", "2024-07-01 07:00:00+02"],
     ["'6 hours', t", "2024-07-01 12:30+02", "2024-07-01 08:00:00+02"],
     ["'6 hours', t, interval '1 hour'", "2024-07-01 12:30+02", "2024-07-01 09:00:00+02"],
   ])("time_bucket(%s) of %s is %s", async (operands, time, start) => {
@@ -77,6 +81,8 @@ describe("TimescaleDB's functions", () => {
     ["SELECT last(n, ts), first(n, ts) FILTER (WHERE n > 0) FROM readings", { last: "2", first: "25" }],
     ["SELECT last(n, time) OVER (PARTITION BY pump) FROM readings ORDER BY id LIMIT 1", { last: "-7" }],
     ["SELECT last(n ORDER BY id DESC) FROM readings", { last: "7" }],
+    ["SELECT to_char(median(time), '01/MM/YYYY') AS day FROM readings WHERE id = 2", { day: "01/03/2024" }],
+    ["SELECT to_char(median(2.5::float8), 'S0.9') AS n FROM readings", { n: "+2.5" }],
   ])("%s", async (sql, row) => {
     const { columns, rows } = await run(sql, { tables });
     expect([columns?.map(({ name }) => name), ...rows]).toEqual([Object.keys(row), Object.values(row)]);
