@@ -128,6 +128,12 @@ export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
       }),
     ]),
   ),
+  "a date beside a duration with a similar header": timed("Run date,Run time", "2026-03-13,21:30", "2026-03-14,22:10", {
+    points: {
+      ...at(["2026-03-13T00:00", 1], ["2026-03-14T00:00", 2]),
+      '"Run time"': ["2026-03-13T00:00='21:30'", "2026-03-14T00:00='22:10'"],
+    },
+  }),
   "seconds since 1970, as the header says": timed("Time (sec)", "1773388800", "1773392400", {
     says: ["times are read as s since 1970"],
   }),
@@ -302,6 +308,10 @@ export const VALUES: Readonly<Record<string, Case>> = {
   "a column of marks beside numbers with marks": {
     file: `Time,v,w\n${T0},1,-\n${T1},2,-\n2026-03-14,-,-\n`,
     points: V,
+  },
+  "a column of stars beside numbers with stars": {
+    file: `Time,v,flag\n${T0},1,\n${T1},2,*\n2026-03-14,*,\n`,
+    points: { ...V, flag: [`${T1}='*'`] },
   },
   "a column of failed calculations": { file: `Time,v,w\n${T0},1,1.#QNAN\n${T1},2,-1.#IND00\n`, points: V },
   "a word among decimal commas": valued(["1,5", "I/O Timeout"], [1.5, null], { advice: ['--null "I/O Timeout"'] }),

@@ -118,6 +118,14 @@ it.each([
   expect([(await csv.import(flags)).end, await csv.points()]).toEqual(["partial", { v: [`${T0}=1.5`] }]);
 });
 
+it("does not take the copies of a file with every row twice for the second pass of the repeated hour", async () => {
+  const rows = ["01:30", "02:00", "02:30", "03:00"].map((time, i) => `2026-10-25 ${time},${i}\n`.repeat(2));
+  const csv = fileOf(`Time,v\n${rows.join("")}`);
+  const { end, said } = await csv.import("--zone Europe/Berlin");
+  expect(end, said).not.toBe("whole");
+  expect(said).not.toContain("two rows in succession");
+});
+
 it("rejects the time 0 of a logger whose clock was not set", async () => {
   const csv = fileOf("Time,v\n0,1\n1773388800000,2\n");
   expect([(await csv.import()).end, await csv.points()]).toEqual(["partial", { v: [`${T0}=2`] }]);

@@ -113,6 +113,18 @@ describe("a workbook", () => {
     expect([end, await file.points()], said).toEqual(["whole", points]);
   });
 
+  it("with formulas that have no saved result", async () => {
+    const cells = new Map([
+      ["1,2", { formula: "B2*2" }],
+      ["2,2", { formula: "B3*2", formulaResult: 4 }],
+    ]);
+    const rows = ROWS.map((row, at) => [...row, at === 0 ? "w" : null]);
+    const file = fileOf(await writeXlsx({ sheets: [{ name: "Data", rows, cells }] }));
+    const { said } = await file.import();
+    expect(said).toContain("1 formula without a saved result");
+    expect(await file.points()).toEqual({ ...V, w: [`${T1}=4`] });
+  });
+
   it.each([
     ["1900", 46_094],
     ["1904", 44_632],

@@ -50,12 +50,16 @@ interface Hour {
 /**
  * Resolves the hour that repeats when daylight saving time ends. In a file sorted by time, the local time jumps back
  * exactly once in that hour. In a file sorted by local time, the two passes are interleaved, so each time has two
- * consecutive rows. In any other order, the rows stay ambiguous.
+ * consecutive rows. In any other order, and in a file that repeats its other rows too, the rows stay ambiguous.
  */
 export class RepeatedHours {
   readonly #hours = new Map<string, Hour>();
   readonly #precision: Precision;
   #previous: bigint | undefined;
+  #previousKey: string | undefined;
+  /** The rows outside repeated hours, and those of them that have the key and time of the row before. */
+  #otherRows = 0;
+  #otherRepeats = 0;
   /** Increasing minus decreasing steps between rows. Some files start with the newest row. */
   #trend = 0;
   /** The lines that repeat the time of their key's previous row in a repeated hour. */
@@ -75,8 +79,14 @@ export class RepeatedHours {
   add(key: string, time: bigint | RepeatedHour, line: number): void {
     const ticks = time instanceof RepeatedHour ? time.earlier : time;
     if (this.#previous !== undefined && ticks !== this.#previous) this.#trend += ticks > this.#previous ? 1 : -1;
+    const isRepeat = ticks === this.#previous && key === this.#previousKey;
     this.#previous = ticks;
-    if (!(time instanceof RepeatedHour)) return;
+    this.#previousKey = key;
+    if (!(time instanceof RepeatedHour)) {
+      this.#otherRows++;
+      if (isRepeat) this.#otherRepeats++;
+      return;
+    }
     const name = this.#nameOf(key, time);
     const hour = this.#hours.get(name);
     if (hour === undefined) {
@@ -104,7 +114,7 @@ export class RepeatedHours {
     const [jump, second] = hour?.[isRising ? "notRising" : "notFalling"] ?? [];
     if (hour === undefined || jump === undefined) return time;
     if (second === undefined) return line >= jump === isRising ? time.later : time.earlier;
-    if (!hour.isPaired || hour.rowsAtLast !== 2) return time;
+    if (!hour.isPaired || hour.rowsAtLast !== 2 || 4 * this.#otherRepeats > this.#otherRows) return time;
     this.hasInterleaved = true;
     return this.#secondLines.has(line) === isRising ? time.later : time.earlier;
   }

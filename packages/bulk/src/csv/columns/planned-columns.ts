@@ -136,12 +136,17 @@ export class ValueSurvey {
     return new Map(Array.from(this.#byMeasurement, ([key, columns]) => [key, columns.map(planned)]));
   }
 
-  /** A mark such as `-` among the numbers of one column also means null in the columns that have nothing else. */
+  /**
+   * A mark such as `-` among the numbers of one column also means null in the columns that have nothing else. Stars and
+   * question marks do not, because such a column may flag its rows.
+   */
   #readMarksAsNull(): void {
     if (this.#titles.isExported) return;
     const marks = new Set(this.#all.flatMap(({ type, values }) => (type === undefined ? values.noValueMarks : [])));
+    const otherMarks = new Set(marks.values().filter((mark) => !/[*?]/.test(mark) || mark.startsWith("#")));
     const withMarks = (column: Surveyed): Surveyed => {
-      if (column.type !== undefined || !column.values.readAsNull(marks)) return column;
+      const { type, values } = column;
+      if (type !== undefined || !values.readAsNull(values.noValueMarks.length > 0 ? marks : otherMarks)) return column;
       return { ...column, isNull: (text) => marks.has(text) || column.isNull?.(text) === true };
     };
     for (const [key, columns] of this.#byMeasurement) this.#byMeasurement.set(key, columns.map(withMarks));

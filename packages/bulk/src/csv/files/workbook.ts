@@ -15,6 +15,9 @@ const MAX_FILE_BYTES = 256 * MIB;
 const MAX_SHARED_BYTES = 64 * MIB;
 const PIECE_CHARACTERS = 64 * 1024;
 const MAX_NAMED = 5;
+/** A cell of the type `str` has a result, which may be the empty text. */
+const FORMULA_WITHOUT_RESULT = /<c (?![^<>]*t="str")[^<>]*><f[^<]*(?:<\/f>)?(?:<v ?\/>|<v><\/v>)?<\/c>/g;
+const MAX_FORMULA_CHARACTERS = 16 * 1024;
 /** The dates that the library returns for day number 0, by date system. */
 const DAY_ZERO_MS = { 1900: Date.UTC(1899, 11, 31), 1904: Date.UTC(1904, 0, 1) };
 /** Smaller day numbers are times of day or durations. */
@@ -33,6 +36,7 @@ export interface Workbook {
 
 export async function readWorkbook(storedAt: string, archive: Archive, unpacking: Unpacking): Promise<Workbook> {
   await checkSizes(storedAt, archive, unpacking);
+  await checkParts(archive, unpacking);
   const bytes = await readFile(storedAt);
   const sheets: Sheet[] = [];
   try {
@@ -58,8 +62,28 @@ async function checkSizes(storedAt: string, archive: Archive, unpacking: Unpacki
   if ((await stat(storedAt)).size > MAX_FILE_BYTES) throw refuse("the workbook exceeds", MAX_FILE_BYTES);
   if (sizeOf(archive.entries) > unpacking.maxBytes) throw tooLarge(unpacking);
   if (sizeOf(shared) > MAX_SHARED_BYTES) throw refuse("the workbook's texts and styles exceed", MAX_SHARED_BYTES);
-  // The library does not verify the checksum of a sheet, and accepts any size for a part that declares 0.
-  for (const entry of archive.entries) for await (const _ of archive.read(entry));
+}
+
+/**
+ * Reads every part once. The library does not verify the checksum of a sheet, accepts any size for a part that declares 0,
+ * and returns a formula without a result as an empty cell.
+ */
+async function checkParts(archive: Archive, { say }: Unpacking): Promise<void> {
+  let formulas = 0;
+  for (const entry of archive.entries) {
+    let rest = "";
+    for await (const chunk of archive.read(entry)) {
+      if (!entry.fileName.startsWith("xl/worksheets/")) continue;
+      const text = rest + chunk.toString("latin1");
+      formulas += text.match(FORMULA_WITHOUT_RESULT)?.length ?? 0;
+      // The next chunk may complete the cell after the last end tag.
+      rest = text.slice(Math.max(0, text.lastIndexOf("</c>"), text.length - MAX_FORMULA_CHARACTERS));
+    }
+  }
+  if (formulas > 0)
+    say(
+      `the workbook has ${counted(formulas, "formula")} without a saved result, read as null: open it in a spreadsheet program, and save it again`,
+    );
 }
 
 /** Returns the given sheet, or else the first visible one. */

@@ -78,6 +78,9 @@ export function suggestsTime(name: string): boolean {
 /** True for `Time`, and false for `Sunrise`. */
 export const namesClock = (name: string): boolean => CLOCK_NAME.test(bare(name));
 
+/** The words that name a moment. After others, as in `Run time`, the column may be a duration. */
+const MOMENT = /^(?:from|to|start|begin|end|reading|van|tot|von|bis|)$/;
+
 /** True for headers that differ only in the words for date and time, such as `From (date)` and `From (time)`. */
 function arePair(dateName: string, clockName: string): boolean {
   const without = (name: string, word: RegExp): string | undefined => {
@@ -85,7 +88,11 @@ function arePair(dateName: string, clockName: string): boolean {
     return word.test(text) ? text.replace(word, "").replaceAll(/[^\p{L}\d]/gu, "") : undefined;
   };
   const rest = without(dateName, /date|datum|data|fecha/);
-  return rest !== undefined && rest === without(clockName, /time|tijd(?:stip)?|(?:uhr)?zeit|heure|h?ora/);
+  return (
+    rest !== undefined &&
+    MOMENT.test(rest) &&
+    rest === without(clockName, /time|tijd(?:stip)?|(?:uhr)?zeit|heure|h?ora/)
+  );
 }
 
 /** Returns the column after the time columns if only its ambiguous header kept it from being one of them. */

@@ -6,6 +6,8 @@ import type { ClusterCall, ClusterResult, FromThread, Job, Report, ToThread } fr
 const MIB = 1024 * 1024;
 /** How long a stopped import may take to complete its batch. */
 const STOP_MS = 5000;
+/** The node has few threads, so a file that is extremely slow to read must not keep one. */
+const PREVIEW_MINUTES = 30;
 
 interface ThreadParts {
   readonly clock: Clock;
@@ -35,6 +37,11 @@ export class ImportThread {
     });
     this.#worker.on("message", (message: FromThread) => this.#receive(message));
     this.#worker.on("error", (error) => this.#end(this.#crashed(error)));
+    const tooSlow = `reading this file takes more than ${PREVIEW_MINUTES} minutes: import it with import-csv.sh`;
+    if (job.step === "preview")
+      this.#stopTimer = parts.clock.setTimer(PREVIEW_MINUTES * 60_000, () =>
+        this.#end(new RingtideError("CSV_UNREADABLE", tooSlow)),
+      );
     this.ended = new Promise((resolve) =>
       this.#worker.on("exit", () => {
         this.#stopTimer?.cancel();

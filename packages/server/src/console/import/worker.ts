@@ -123,7 +123,11 @@ async function read(table: Table): Promise<void> {
     ...parts,
     rejectsPath: job.rejectsPath,
     first: job.first,
-    reached: async (place) => post({ kind: "reached", place }),
+    reached: async (place) => {
+      post({ kind: "reached", place });
+      if (place.rejectedBytes > job.scratch.maxBytes)
+        throw new RingtideError("DISK_FULL", "the node has no room for more rejected rows: import with import-csv.sh");
+    },
   });
   report({ result });
 }
