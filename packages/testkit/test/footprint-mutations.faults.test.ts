@@ -4,6 +4,7 @@ import { expectTestToCatch } from "./support/injected-bug.ts";
 it.each([
   ["entry-evicted-before-it-is-durable", "raft/test/eviction.test.ts", "until it is durable on the leader"],
   ["small-segments-shorten-retention", "testkit/test/log-space.sim.test.ts", "retains the configured size"],
+  ["memory-for-writes-without-a-limit", "cluster/test/nodes/new-leader-backlog.sim.test.ts", "at the memtable limit"],
   ["stalled-leader-with-followers-stays", "cluster/test/nodes/only-voter.sim.test.ts", "has followers steps down"],
   ["undo-into-skips-the-read-privilege", "session/test/undo.long.test.ts", "with INTO to read"],
 ])("the injected bug %s fails %s", async (name, file, test) => {

@@ -91,6 +91,19 @@ it.each([
   }),
 );
 
+it("a leader rejects writes at the memtable limit, until its flush ends", () =>
+  simulate(async (nodes) => {
+    const release = await restartWithBacklog(nodes, 1, SHORT_BACKLOG);
+    const { raft, storage } = nodes.replica(1);
+    await nodes.until("the leader is ready", () => raft.status().leaderReady);
+    expect(storage.memtableBytes).toBeGreaterThan(LIMIT_BYTES);
+    await expect(write(nodes.node(1), SHORT_BACKLOG + 1)).rejects.toThrow("memory for writes is used up");
+
+    release();
+    await nodes.until("the leader has memory for writes", () => storage.memtableBytes <= LIMIT_BYTES);
+    await write(nodes.node(1), SHORT_BACKLOG + 1);
+  }));
+
 it("a new leader that cannot flush its long backlog to a full disk hands over its leadership", () =>
   simulate(async (nodes) => {
     await restartWithBacklog(nodes, 3, LONG_BACKLOG, "full");

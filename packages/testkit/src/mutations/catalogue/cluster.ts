@@ -29,13 +29,6 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
     what: "a replica skips flushes while its node sees a pending storage group drop, so replicas diverge",
   },
   {
-    name: "memory-for-writes-without-a-limit",
-    file: "packages/cluster/src/data/data-group.ts",
-    pattern: "if (this.storage.memtableBytes > shares.memtableLimitBytes) {",
-    replacement: "if (this.storage.memtableBytes > Number.MAX_SAFE_INTEGER) {",
-    what: "a leader ignores the memtable size limit",
-  },
-  {
     name: "lost-leadership-told-as-a-refusal",
     file: "packages/cluster/src/group/proposal-table.ts",
     pattern: 'new RingtideError("LEADERSHIP_LOST", `',

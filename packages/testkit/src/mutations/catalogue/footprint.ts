@@ -26,6 +26,13 @@ export const FOOTPRINT_TEST_MUTATIONS: readonly Mutation[] = [
     what: "the log for lagging replicas is limited to five of the small segments that truncations leave",
   },
   {
+    name: "memory-for-writes-without-a-limit",
+    file: "packages/cluster/src/data/data-group.ts",
+    pattern: "if (this.storage.memtableBytes > shares.memtableLimitBytes) {",
+    replacement: "if (this.storage.memtableBytes > Number.MAX_SAFE_INTEGER) {",
+    what: "a leader accepts writes beyond the memtable size limit, until it stops applying them",
+  },
+  {
     name: "stalled-leader-with-followers-stays",
     file: "packages/cluster/src/node/group-ticker.ts",
     pattern: "!peers.canReplace(status.self, status.configuration.voters)",
