@@ -16,6 +16,8 @@ describe("when the Node.js that npm installed does not run", () => {
     symlinkSync(`${PROJECT}/packages`, `${home}/packages`);
     program("node_modules/.bin", FOREIGN);
     writeFileSync(`${home}/node_modules/.package-lock.json`, "{}");
+    // The copy has no bundler. Where bundles cannot be written, the programs run from their sources.
+    writeFileSync(`${home}/.tsbuild`, "");
   });
   afterAll(() => rmSync(home, { recursive: true, force: true }));
 
