@@ -40,7 +40,8 @@ async function hintsOf(sql: string): Promise<readonly string[]> {
   return result.notes.filter((note) => note.startsWith("hint: "));
 }
 
-const alert = (condition: string): string => `CREATE ALERT hinted ON ${MACHINES} WHEN ${condition} OVER 1h NOTIFY ops`;
+const alert = (condition: string): string =>
+  `CREATE ALERT hinted ON ${MACHINES} WHEN ${condition} ${condition.includes(" OVER ") ? "" : "OVER 1h "}NOTIFY ops`;
 const continuous = (item: string, from: string): string =>
   `CREATE CONTINUOUS QUERY hinted BEGIN SELECT ${item} INTO root.hints.hourly(x) FROM ${from} END`;
 const pageOf = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
