@@ -195,6 +195,21 @@ describe("with passwords", () => {
     expect(await asRoot("SELECT day FROM root.export.d")).toMatch(/,2021-02-03$/);
   });
 
+  it("reads one file of a user at a time, and leaves the other thread to another user", async () => {
+    const small = "Time,v\n2021-01-01,1\n";
+    const [first, second] = [await upload("root", twoDevices(20_000).toString()), await upload("root", small)];
+    const other = await upload("ann", small);
+    const files = [
+      ["root", first.id],
+      ["root", second.id],
+      ["ann", other.id],
+    ] as const;
+    // The requests arrive while the first thread is still loading the importer.
+    await Promise.all(files.map(([user, id]) => post(user, "import/preview", { id, flags: [] })));
+    const errors = await Promise.all(files.map(async ([user, id]) => (await settled(user, id)).error?.message));
+    expect([errors.filter(Boolean), errors[2]]).toEqual([[expect.stringContaining("a file of user root")], undefined]);
+  });
+
   it("a stopped import has stored exactly what it says, and continues", async () => {
     const { id } = await upload("root", twoDevices(300_000).toString());
     const count = async () =>

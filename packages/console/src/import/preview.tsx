@@ -2,6 +2,7 @@
 
 import type { ImportCounts, ImportedSeries, ImportPreview, ImportState } from "@ringtide/proto";
 import type { JSX } from "preact";
+import { isNumeric } from "../plot/curve.ts";
 import { counted, countText } from "../ui/format.ts";
 import { Card } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
@@ -9,7 +10,6 @@ import { Table, type TableColumn } from "../ui/table.tsx";
 
 const PLOTTED_SERIES = 4;
 const LINES_BELOW_HEADER = 8;
-const NUMERIC = ["INT32", "INT64", "FLOAT", "DOUBLE"];
 
 const COLUMNS: readonly TableColumn<ImportedSeries>[] = [
   { title: "Series", kind: "wide", cell: ({ path }) => <code>{path}</code> },
@@ -22,7 +22,7 @@ const COLUMNS: readonly TableColumn<ImportedSeries>[] = [
 
 /** A number must stay on one line. */
 function valueCell(type: string, value: string): JSX.Element {
-  return <span class={NUMERIC.includes(type) ? undefined : "import-text"}>{value}</span>;
+  return <span class={isNumeric(type) ? undefined : "import-text"}>{value}</span>;
 }
 
 /** Lists the rows that do not become visible points of their own. */
@@ -40,7 +40,7 @@ export function otherRowsText({ rejected, empty, repeated, expired }: ImportCoun
 
 /** Links to a plot over the file's time range. It prefers measurements to counters, constants and texts. */
 export function plotLink({ series, range }: ImportPreview): string {
-  const changing = series.filter(({ type, isConstant }) => NUMERIC.includes(type) && !isConstant);
+  const changing = series.filter(({ type, isConstant }) => isNumeric(type) && !isConstant);
   const best = [changing.filter(({ unit }) => unit !== undefined), changing].find(({ length }) => length > 0) ?? series;
   const period = range === undefined ? {} : { from: range.from, to: String(BigInt(range.to) + 1n) };
   return href("explorer", [

@@ -1,6 +1,6 @@
 /* Runs the importer's statements and inserts as the user who uploaded the file. */
 
-import { asRingtideError, counted, Deadline, Pacer, RingtideError, sleep } from "@ringtide/common";
+import { asRingtideError, counted, Deadline, Pacer, RingtideError, retry } from "@ringtide/common";
 import type { EndpointHost, Principal } from "@ringtide/session";
 import { isLogicalType } from "@ringtide/tsfile";
 import { shownRow } from "@ringtide/tsfile/text";
@@ -13,22 +13,26 @@ const MAX_ROWS = 200_000;
 const RETRY_MS = 60_000;
 const RETRY_DELAY_MS = 500;
 
-export async function answerCall(
+export function answerCall(
   host: EndpointHost,
   principal: Principal,
   call: ClusterCall,
   signal: AbortSignal,
 ): Promise<ClusterResult> {
   const deadline = new Deadline(host.clock, RETRY_MS);
-  for (;;) {
-    try {
-      return await ("sql" in call ? execute(host, principal, call.sql, signal) : insert(host, principal, call.blocks));
-    } catch (error) {
-      if (!asRingtideError(error).spec.retryable || deadline.isOver) throw error;
-      await sleep(host.clock, RETRY_DELAY_MS);
-      signal.throwIfAborted();
-    }
-  }
+  return retry(
+    () => ("sql" in call ? execute(host, principal, call.sql, signal) : insert(host, principal, call.blocks)),
+    {
+      clock: host.clock,
+      firstPauseMs: RETRY_DELAY_MS,
+      longestPauseMs: RETRY_DELAY_MS,
+      signal,
+      onFailure(error, pauseMs) {
+        if (!asRingtideError(error).spec.retryable || deadline.isOver) throw error;
+        return pauseMs;
+      },
+    },
+  );
 }
 
 async function execute(

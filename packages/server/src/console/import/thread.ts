@@ -38,12 +38,12 @@ export class ImportThread {
     this.#worker.on("message", (message: FromThread) => this.#receive(message));
     this.#worker.on("error", (error) => this.#end(this.#crashed(error)));
     const tooSlow = `reading this file takes more than ${PREVIEW_MINUTES} minutes: import it with import-csv.sh`;
-    if (job.step === "preview")
-      this.#stopTimer = parts.clock.setTimer(PREVIEW_MINUTES * 60_000, () =>
-        this.#end(new RingtideError("CSV_UNREADABLE", tooSlow)),
-      );
+    const endPreview = (): void => this.#end(new RingtideError("CSV_UNREADABLE", tooSlow));
+    const previewTimer =
+      job.step === "preview" ? parts.clock.setTimer(PREVIEW_MINUTES * 60_000, endPreview) : undefined;
     this.ended = new Promise((resolve) =>
       this.#worker.on("exit", () => {
+        previewTimer?.cancel();
         this.#stopTimer?.cancel();
         this.#exited.abort();
         resolve(this.#outcome === undefined ? this.#crashed("it exited") : this.#outcome.error);

@@ -21,7 +21,8 @@ export class Uploads {
   readonly #dataDirectory: string;
   readonly #directory: string;
   readonly #uploads = new Map<string, Upload>();
-  #threads = 0;
+  /** The users who have a running thread. Each gets one, so that no user can take them all. */
+  readonly #readers = new Set<string>();
   #sweep: Timer | undefined;
   #isClosed = false;
 
@@ -69,7 +70,12 @@ export class Uploads {
       );
     const id = Buffer.from(this.#host.random.bytes(ID_BYTES)).toString("hex");
     const upload = new Upload(
-      { host: this.#host, user, directory: join(this.#directory, id), withThread: (act) => this.#withThread(act) },
+      {
+        host: this.#host,
+        user,
+        directory: join(this.#directory, id),
+        withThread: (act) => this.#withThread(user, act),
+      },
       { id, name, sizeBytes, defaults: { into: `${parent}.${deviceNameOf(name)}`, zone } },
     );
     this.#uploads.set(id, upload);
@@ -102,14 +108,19 @@ export class Uploads {
     return bavail * bsize - this.#host.config.diskLowWaterBytes;
   }
 
-  async #withThread(act: (freeBytes: number) => Promise<void>): Promise<void> {
-    if (this.#threads >= MAX_THREADS)
+  async #withThread(user: string, act: (freeBytes: number) => Promise<void>): Promise<void> {
+    if (this.#readers.has(user))
+      throw new RingtideError(
+        "OVERLOADED",
+        `this node is already reading a file of user ${user}: wait for it, or stop it`,
+      );
+    if (this.#readers.size >= MAX_THREADS)
       throw new RingtideError("OVERLOADED", `this node is already reading ${MAX_THREADS} files: retry later`);
-    this.#threads++;
+    this.#readers.add(user);
     try {
       await act(Math.max(0, (await this.#diskBytes()) - this.#pendingBytes) / MAX_THREADS);
     } finally {
-      this.#threads--;
+      this.#readers.delete(user);
     }
   }
 
