@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bundleClient, bundleNode } from "./make/bundle.ts";
+import { bundleClient, bundleImportCsv, bundleNode } from "./make/bundle.ts";
 import { statementsOf, writeExamples, writeManualStatements } from "./make/examples.ts";
 import { writeDirectories } from "./make/write-directories.ts";
 import { writePipelines } from "./make/write-pipelines.ts";
@@ -33,6 +33,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
     for (const part of ["conf", "proto"]) cpSync(`${checkout}/${part}`, `${target}/${part}`, { recursive: true });
     writeCompressed(`${target}/node.js.br`, Buffer.from(await bundleNode(checkout)));
     writeCompressed(`${target}/client.js.br`, Buffer.from(await bundleClient(checkout)));
+    writeCompressed(`${target}/import-csv.js.br`, Buffer.from(await bundleImportCsv(checkout)));
     writeExamples(checkout, `${target}/programs`);
     writeManualStatements(checkout, `${target}/manual.json`);
     // Programs in this directory resolve to the commit's client library.

@@ -1,23 +1,12 @@
-import { rmSync } from "node:fs";
-import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { CsvFile, type Outcome } from "./csv-files.ts";
+import { nodeForImports } from "./import-node.ts";
 
-let node: TestNode;
-let directory: string;
-
-beforeAll(async () => {
-  directory = temporaryDirectory();
-  node = await startTestNode();
-});
-afterAll(async () => {
-  await node.end();
-  rmSync(directory, { recursive: true });
-});
+const node = nodeForImports();
 
 /** Returns the outcome, with the tags of the devices `a`, `b` and `b.x`. */
 async function importList(content: string, flags = ""): Promise<Outcome & { tags: unknown[] }> {
-  const file = new CsvFile(node.session, directory, content);
+  const file = new CsvFile(node.session, node.directory, content);
   for (const name of ["a", "b", "b.x"]) await node.session.execute(`CREATE TIMESERIES ${file.device}.${name}.s INT32`);
   const outcome = await file.import(`--tags ${flags}`);
   const rows = await (await node.session.execute(`SHOW TIMESERIES ${file.device}`)).toArray();

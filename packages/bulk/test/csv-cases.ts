@@ -120,12 +120,25 @@ export const TIME_COLUMNS: Readonly<Record<string, Case>> = {
     says: ['--time-column "Date,Sunrise"'],
   },
   "a clock under an unknown header": timed("Date,Kl", "2026-03-13,8:00", "2026-03-13,9:00"),
+  "one row a day under From (date) and From (time)": timed(
+    "From (date),From (time)",
+    "2026-03-13,06:00",
+    "2026-03-14,06:00",
+    {
+      points: {
+        ...at(["2026-03-13T00:00", 1], ["2026-03-14T00:00", 2]),
+        '"From (time)"': ["2026-03-13T00:00='06:00'", "2026-03-14T00:00='06:00'"],
+      },
+      says: ['--time-column "From (date),From (time)"'],
+    },
+  ),
   ...Object.fromEntries(
     ["From (date),From (time)", "Van datum,Van tijdstip", "ReadingDate,ReadingTime"].map((header) => [
-      `one row a day under ${header}`,
-      timed(header, "2026-03-13,06:00", "2026-03-14,06:00", {
-        points: at(["2026-03-13T06:00", 1], ["2026-03-14T06:00", 2]),
-      }),
+      `several unsorted rows a day under ${header}`,
+      {
+        file: `${header},v\n2026-03-13,08:00,1\n2026-03-13,10:00,3\n2026-03-13,09:00,2\n`,
+        points: at([T0, 1], [T1, 2], ["2026-03-13T10:00", 3]),
+      },
     ]),
   ),
   "a date beside a duration with a similar header": timed("Run date,Run time", "2026-03-13,21:30", "2026-03-14,22:10", {
@@ -419,7 +432,7 @@ export const FORMS: Readonly<Record<string, Case>> = {
     points: V,
   },
   "summer time in the header": timed("Date-Time (PDT)", "2026-03-13 01:00", "2026-03-13 02:00", {
-    says: ["the header's time zone, -07:00"],
+    says: ["the header's time zone, -07:00, which is a fixed offset"],
   }),
   "values without a header": timed("Time,", `${T0},1`, `${T1},2`, {
     advice: ["--name-columns"],

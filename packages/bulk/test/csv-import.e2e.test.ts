@@ -1,23 +1,14 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { importTable, type Place } from "../src/csv/index.ts";
 import { FORMS, REPEATED_TIMES, TIME_COLUMNS, UNCHANGED, VALUES } from "./csv-cases.ts";
 import { CsvFile } from "./csv-files.ts";
+import { nodeForImports } from "./import-node.ts";
 
-let node: TestNode;
-let directory: string;
+const node = nodeForImports();
 
-beforeAll(async () => {
-  directory = temporaryDirectory();
-  node = await startTestNode();
-});
-afterAll(async () => {
-  await node.end();
-  rmSync(directory, { recursive: true });
-});
-
-const fileOf = (content: string) => new CsvFile(node.session, directory, content);
+const fileOf = (content: string) => new CsvFile(node.session, node.directory, content);
 const [T0, T1] = ["2026-03-13T08:00", "2026-03-13T09:00"];
 
 describe.each([
@@ -146,6 +137,25 @@ it("does not stop for words in a column whose series exists", async () => {
   expect(await csv.points()).toEqual({ text: [`${T0}='1.5 kW'`], number: [`${T0}=1.5`] });
 });
 
+it("names the flag that later imports need for a mark, because their series exists", async () => {
+  const csv = fileOf(`Time,v\n${T0},1.5\n${T1},-\n`);
+  expect(await csv.import()).toEqual({ end: "whole", said: expect.stringContaining("later imports need --null -") });
+  expect(await csv.import()).toEqual({ end: "partial", said: expect.stringContaining("null, pass --null -") });
+  expect((await csv.import("--null -")).end).toBe("whole");
+});
+
+it("reads marks as null after resuming, although the first run has created the series", async () => {
+  const csv = fileOf(`Time,v\n${T0},1.5\n${T1},-\n`);
+  const parts = { session: node.session, signal: new AbortController().signal, say: () => {}, passed: () => {} };
+  const table = { path: csv.path, storedAt: csv.path, sizeBytes: 0, options: { into: csv.device } };
+  const places: Place[] = [];
+  const reached = async (place: Place): Promise<void> => void places.push(place);
+  const run = (first?: Place) =>
+    importTable(table, { ...parts, rejectsPath: `${csv.path}.failed.csv`, batchFields: 1, first, reached });
+  await run();
+  expect(await run(places.find(({ rows }) => rows === 1))).toMatchObject({ stored: 1, empty: 1, rejected: 0 });
+});
+
 it.each([
   ["a device", `Time,f,i,t,b,other\n${T0},1.5,7,12,1,3\n`, "", ""],
   ["a column of devices", `Time,Device,f,i,t,b,other\n${T0},d,1.5,7,12,1,3\n`, "", "d."],
@@ -183,6 +193,8 @@ describe("units", () => {
   it.each([
     [`Time,Power (kW),Flow [l/s]\n${T0},1,2\n`, "", { '"Power (kW)"': "kW", '"Flow [l/s]"': "l/s" }],
     [`Time,v,w,x\nTS,Volts,W/m^2,\n,Avg,Avg,Avg\n${T0},1,2,3\n`, "", { v: "Volts", w: "W/m^2" }],
+    [`Time,v,w,x\n,kW,avg,V\n${T0},1,2,3\n`, "", { v: "kW", x: "V" }],
+    [`Time,v,w\n,avg,min\n${T0},1,2\n`, "", {}],
     [`Time,v\n${T0},21.5 °C\n`, "", { v: "°C" }],
     [`Time,Energy Wh (A),Current (A)\n${T0},1,2\n`, "", { '"Energy Wh (A)"': "Wh", '"Current (A)"': "A" }],
     [`Time,Voltage (A),Wind (Avg),Temp (min),Price per kWh,State (%)\n${T0},1,2,3,4,on\n`, "", {}],

@@ -1,19 +1,9 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { readFileSync, writeFileSync } from "node:fs";
+import { expect, it } from "vitest";
 import { CsvFile, type Points } from "./csv-files.ts";
+import { nodeForImports } from "./import-node.ts";
 
-let node: TestNode;
-let directory: string;
-
-beforeAll(async () => {
-  directory = temporaryDirectory();
-  node = await startTestNode();
-});
-afterAll(async () => {
-  await node.end();
-  rmSync(directory, { recursive: true });
-});
+const node = nodeForImports();
 
 const T0 = "2026-03-13T08:00";
 const T1 = "2026-03-13T09:00";
@@ -22,7 +12,7 @@ const NS = `${SECONDS}000000000`;
 
 /** Returns a file with a database of its own, and the flag for that database. */
 function fileOf(content: string): { csv: CsvFile; flag: string } {
-  const csv = new CsvFile(node.session, directory, content, "root");
+  const csv = new CsvFile(node.session, node.directory, content, "root");
   return { csv, flag: `--database ${csv.device.slice("root.".length)}` };
 }
 

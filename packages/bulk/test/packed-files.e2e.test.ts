@@ -1,25 +1,15 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { crc32, deflateRawSync } from "node:zlib";
-import { startTestNode, type TestNode, temporaryDirectory } from "@ringtide/cli/test-node";
 import { writeXlsx } from "hucre/xlsx";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { CsvFile } from "./csv-files.ts";
+import { nodeForImports } from "./import-node.ts";
 
-let node: TestNode;
-let directory: string;
-
-beforeAll(async () => {
-  directory = temporaryDirectory();
-  node = await startTestNode();
-});
-afterAll(async () => {
-  await node.end();
-  rmSync(directory, { recursive: true });
-});
+const node = nodeForImports();
 
 type Cell = string | number | boolean | Date | null;
 
-const fileOf = (content: Uint8Array) => new CsvFile(node.session, directory, content);
+const fileOf = (content: Uint8Array) => new CsvFile(node.session, node.directory, content);
 const [T0, T1] = ["2026-03-13T00:00", "2026-03-13T09:00"];
 const [D0, D1] = [new Date(`${T0}Z`), new Date(`${T1}Z`)];
 const V = { v: [`${T0}=1`, `${T1}=2`] };
@@ -98,6 +88,16 @@ describe("a workbook", () => {
       { v: [`${T0}=1.234`], w: [`${T0}=1.5`] },
     ],
     [
+      "with such a number in a text column",
+      [
+        ["Time", "t(TEXT)"],
+        [D0, 1.234],
+        [D1, "2.345"],
+      ],
+      "",
+      { t: [`${T0}='1.234'`, `${T1}='2.345'`] },
+    ],
+    [
       "with numbers among texts",
       [
         ["Time", "v"],
@@ -113,14 +113,32 @@ describe("a workbook", () => {
     expect([end, await file.points()], said).toEqual(["whole", points]);
   });
 
+  it.each([
+    ["rounds times that have drifted", [0, 3_599_998, 7_200_003], [0, 3_600_000, 7_200_000], true],
+    ["keeps milliseconds", [0, 998, 1500], [0, 998, 1500], false],
+    ["keeps times that rounding would merge", [0, 1, 2], [0, 1, 2], false],
+  ])("%s", async (_, givenMs, storedMs, isRounded) => {
+    const file = fileOf(await workbookOf([["Time", "v"], ...givenMs.map((ms) => [new Date(D1.getTime() + ms), 1])]));
+    const { said } = await file.import();
+    const { v = [] } = await file.points();
+    expect(v.map((point) => Date.parse(point.replace("=1", "Z")) - D1.getTime())).toEqual(storedMs);
+    expect(said.includes("rounded 2 times"), said).toBe(isRounded);
+  });
+
   it("with formulas that have no saved result", async () => {
     const cells = new Map([
       ["1,2", { formula: "B2*2" }],
       ["2,2", { formula: "B3*2", formulaResult: 4 }],
     ]);
     const rows = ROWS.map((row, at) => [...row, at === 0 ? "w" : null]);
-    const file = fileOf(await writeXlsx({ sheets: [{ name: "Data", rows, cells }] }));
-    const { said } = await file.import();
+    const sheets = [
+      { name: "Plain", rows: ROWS },
+      { name: "Data", rows, cells },
+      { name: "Copy", rows, cells },
+    ];
+    const file = fileOf(await writeXlsx({ sheets }));
+    expect((await file.import()).said).not.toContain("formula");
+    const { said } = await file.import("--sheet Data");
     expect(said).toContain("1 formula without a saved result");
     expect(await file.points()).toEqual({ ...V, w: [`${T1}=4`] });
   });
@@ -157,6 +175,14 @@ describe("a workbook", () => {
     const failed = `${file.path}.May.failed.csv`;
     writeFileSync(failed, readFileSync(failed, "utf8").replaceAll("two", "2"));
     expect([(await file.import("--sheet May", failed)).end, await file.points()]).toEqual(["whole", V]);
+  });
+
+  it("is refused if its texts would take too much memory", async () => {
+    const file = fileOf(zipOf({ "xl/workbook.xml": "x", "xl/sharedStrings.xml": Buffer.alloc(17 * 1024 * 1024) }));
+    expect(await file.import()).toEqual({
+      end: "CSV_UNREADABLE",
+      said: expect.stringMatching(/texts and styles exceed the limit of 16.*save the sheet as CSV/),
+    });
   });
 
   it("is refused if one shared text makes it huge", async () => {

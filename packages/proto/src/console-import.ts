@@ -39,12 +39,16 @@ export interface ImportState {
   readonly result: ImportCounts | undefined;
 }
 
+/** What became of the rows of an import. */
 export interface ImportCounts {
   readonly stored: number;
+  /** The stored rows that are older than their TTL, counted once per device. */
   readonly expired: number;
+  /** Rows with the timestamp and series of an earlier row. */
   readonly repeated: number;
   readonly empty: number;
   readonly rejected: number;
+  /** False if a row was rejected or a column could not be imported. */
   readonly isWhole: boolean;
 }
 

@@ -26,6 +26,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["rpc", "sync-client", "sync-server"],
   },
   { files: "test/upgrade/senders.test.ts", packages: ["ingest", "influxql"] },
+  { files: "test/upgrade/csv-imports.test.ts", packages: ["bulk"] },
   { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },
   { files: "test/upgrade/operator-commands.test.ts", packages: ["proto", "server"] },

@@ -64,3 +64,8 @@ export function bundleNode(checkout: string): Promise<string> {
 export function bundleClient(checkout: string): Promise<string> {
   return bundle(checkout, `export * from "${checkout}/packages/client/src/index.ts";`);
 }
+
+/** Bundles the program of import-csv.sh. */
+export function bundleImportCsv(checkout: string): Promise<string> {
+  return bundle(checkout, `import "${checkout}/packages/cli/src/import-csv/main.ts";`);
+}

@@ -1,4 +1,5 @@
 import { counted, hasCode, type Precision, ttlFinder } from "@ringtide/common";
+import type { ImportCounts } from "@ringtide/proto";
 import type { ImportSession } from "../import-session.ts";
 import { expiredRowsNote, ttlsOf } from "../ttls.ts";
 import type { Repeats } from "./checks/duplicates.ts";
@@ -10,7 +11,7 @@ import { LastPass } from "./ingest/last-pass.ts";
 import { addRejects } from "./ingest/rejected-rows.ts";
 import { type Place, START } from "./ingest/resume-position.ts";
 import { Units } from "./ingest/units.ts";
-import { type Defaults, REDO } from "./plan.ts";
+import { type Defaults, type PlanParts, REDO } from "./plan.ts";
 import { type Prepared, prepare } from "./prepare.ts";
 
 /* Imports or previews a table. Both run the same passes, so a preview has the notices of the import. */
@@ -21,7 +22,8 @@ export interface PreviewParts {
   readonly say: (line: string) => void;
   /** Reports the bytes that the current pass has read. Only the last pass of an import writes. */
   readonly passed: (bytes: number, isWriting: boolean) => void;
-  readonly defaults?: Defaults;
+  readonly defaults?: Defaults | undefined;
+  readonly opened?: PlanParts["opened"];
 }
 
 export interface TableImportParts extends PreviewParts, WriteParts {
@@ -33,29 +35,18 @@ export interface TableImportParts extends PreviewParts, WriteParts {
   readonly reached: (place: Place) => Promise<void>;
 }
 
-/** What became of the rows. */
-export interface RowCounts {
-  readonly stored: number;
-  /** The stored rows that are older than their TTL, counted once per device. */
-  readonly expired: number;
-  /** Rows with the timestamp and series of an earlier row. */
-  readonly repeated: number;
-  readonly empty: number;
-  readonly rejected: number;
-  /** False if a row was rejected or a column could not be imported. */
-  readonly isWhole: boolean;
-}
-
-export interface Preview extends RowCounts, Contents {
+export interface Preview extends ImportCounts, Contents {
   /** The time zone of dates without an offset. */
   readonly zone: string;
   /** Undefined if the file has no header, or several. */
   readonly headerLine: number | undefined;
 }
 
-export async function importTable(table: Table, parts: TableImportParts): Promise<RowCounts> {
-  const { session, signal, say, rejectsPath, batchFields, first = START, reached } = parts;
-  const prepared = await prepareTable(table, parts);
+export async function importTable(table: Table, parts: TableImportParts): Promise<ImportCounts> {
+  const { session, signal, say, rejectsPath, batchFields, first: saved = START, reached } = parts;
+  const defaults = saved.hasNullMarks ? { ...parts.defaults, hasNullMarks: saved.hasNullMarks } : parts.defaults;
+  const prepared = await prepareTable(table, { ...parts, defaults });
+  const first: Place = prepared.hasNullMarks === true ? { ...saved, hasNullMarks: true } : saved;
   const { rows } = prepared;
   const units = new Units(session, signal, false);
   await reached(first);
@@ -106,7 +97,8 @@ export async function previewTable(table: Table, parts: PreviewParts): Promise<P
   return { ...finish(prepared, place, units, say), ...survey.contents, zone, headerLine };
 }
 
-async function prepareTable(table: Table, { session, signal, say, passed, defaults }: PreviewParts): Promise<Prepared> {
+async function prepareTable(table: Table, parts: PreviewParts): Promise<Prepared> {
+  const { session, signal, say, passed, defaults, opened } = parts;
   const { path, storedAt, options } = table;
   const precision = session.cluster.precision as Precision;
   const checked = (bytes: number): void => passed(bytes, false);
@@ -114,6 +106,7 @@ async function prepareTable(table: Table, { session, signal, say, passed, defaul
     storedAt,
     options,
     defaults,
+    opened,
     precision,
     signal,
     say,
@@ -133,7 +126,7 @@ async function ttlsIfAllowed(session: ImportSession): Promise<(device: string) =
 }
 
 /** Says the notices, and counts the rows. */
-function finish(prepared: Prepared, place: Place, units: Units, say: (line: string) => void): RowCounts {
+function finish(prepared: Prepared, place: Place, units: Units, say: (line: string) => void): ImportCounts {
   const { rows, repeats, skipped, notices } = prepared;
   for (const notice of [...timeNotices(rows.precision, place, repeats), ...notices(), ...units.notices()])
     say(`${rows.plan.file.path}: ${notice}`);

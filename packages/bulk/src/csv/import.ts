@@ -4,10 +4,11 @@ import type { Session } from "@ringtide/client";
 import { bytesText, counted, type Precision } from "@ringtide/common";
 import { createDisk, diskError } from "@ringtide/common/node";
 import { type Progress, rateText } from "@ringtide/program";
+import type { ImportCounts } from "@ringtide/proto";
 import { formatTimestamp } from "@ringtide/sql";
 import { importTags } from "./assets/import-tags.ts";
 import { type Table, withTable } from "./files/table.ts";
-import { importTable, type Preview, previewTable, type RowCounts } from "./import-table.ts";
+import { importTable, type Preview, previewTable } from "./import-table.ts";
 import { REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
 import { type Place, resumeImport, storedText } from "./ingest/resume-position.ts";
 import type { ReadOptions } from "./options.ts";
@@ -107,7 +108,7 @@ function shareText(bytes: number, { sizeBytes }: Table): string {
   return `${bytesText(bytes)} of ${bytesText(sizeBytes)}`;
 }
 
-function countsText(path: string, { stored, expired, repeated, empty, rejected }: RowCounts): string {
+function countsText(path: string, { stored, expired, repeated, empty, rejected }: ImportCounts): string {
   const others = Object.entries({
     "already expired": expired,
     "repeated times": repeated,

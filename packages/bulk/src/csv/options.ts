@@ -16,6 +16,8 @@ export interface ReadOptions {
   readonly entry?: string | undefined;
   /** The sheet to read in a workbook. */
   readonly sheet?: string | undefined;
+  /** Not a flag: the text was converted from a sheet, and quotes mark the texts that look like thousands. */
+  readonly isSheet?: true;
   /** The device, for headers that are not paths. */
   readonly into?: string | undefined;
   /** An InfluxDB database, or `database/policy`, in place of `into`. */

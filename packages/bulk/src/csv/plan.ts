@@ -43,12 +43,21 @@ export interface Plan extends Titles {
   readonly assumedZone: string | undefined;
   /** The formats detected in the entire file, which its rejected rows alone may not reveal. */
   readonly decided: Decided;
+  /** The marks such as `-` that are read as null without --null. */
+  readonly nullMarks: readonly string[];
+}
+
+export interface FirstPlan extends Plan {
+  /** Returns the plan in which the marks among numbers are null. It replaces this one, whose statistics it changes. */
+  readonly withNullMarks: () => Plan;
 }
 
 /** Unlike options, these apply only to a file that does not say otherwise. */
 export interface Defaults {
   readonly into?: string;
   readonly zone?: string;
+  /** Marks such as `-` among numbers are null, even if their series exist. */
+  readonly hasNullMarks?: true;
 }
 
 export interface PlanParts {
@@ -61,6 +70,8 @@ export interface PlanParts {
   readonly say: (line: string) => void;
   /** Reports the number of bytes read so far. */
   readonly passed: (bytes: number) => void;
+  /** Called once the encoding is known. */
+  readonly opened?: ((file: TextFile) => Promise<void>) | undefined;
 }
 
 /** Importing again with other flags does not replace the rows that were misread. */
@@ -77,7 +88,7 @@ export async function textFileOf(
 }
 
 /** Rejects with CSV_UNREADABLE or CSV_AMBIGUOUS if the file cannot be imported with these options. */
-export async function planOf(file: TextFile, parts: PlanParts): Promise<Plan> {
+export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPlan> {
   const { precision, passed } = parts;
   const { path } = file;
   const say = (what: string) => parts.say(`${path}: ${what}`);
@@ -114,19 +125,24 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<Plan> {
       `times around 1970 among recent ones: ${nearZero}. If they are placeholders, delete these rows after the import`,
     );
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
-  const columnsByMeasurement = survey.values.columns();
-  const columns = [...columnsByMeasurement.values()].flat();
   const needsZone = hasLocalTimes || options.dates === "spreadsheet";
   const assumedZone = options.zone === undefined && needsZone ? (parts.defaults?.zone ?? "UTC") : undefined;
   options.zone ??= needsZone || options.start !== undefined ? parts.defaults?.zone : undefined;
   const decided = {
     dates: times.isOrderKnown ? times.order : undefined,
-    decimal: survey.values.has("point") || !columns.some(({ decimal }) => decimal === "comma") ? undefined : "comma",
     zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
     roles: decidedRoles(layout),
   } as const;
   const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
-  return { ...titles, file, layout, options, times, columns, columnsByMeasurement, ...order, assumedZone, decided };
+  const base = { ...titles, file, layout, options, times, ...order, assumedZone };
+  const planWith = (nullMarks: readonly string[]): Plan => {
+    const columnsByMeasurement = survey.values.columns();
+    const columns = [...columnsByMeasurement.values()].flat();
+    const hasCommas = !survey.values.has("point") && columns.some(({ decimal }) => decimal === "comma");
+    const decimal = hasCommas ? "comma" : undefined;
+    return { ...base, columns, columnsByMeasurement, nullMarks, decided: { ...decided, decimal } };
+  };
+  return { ...planWith([]), withNullMarks: () => planWith(survey.values.readMarksAsNull()) };
 }
 
 /** Joins the headers and units of the time columns. */
@@ -215,7 +231,9 @@ function checkZone(
       path,
       `the time zone ${shown(text)} in the header does not show whether the times follow daylight saving time. If they do, specify the region, as in --zone Europe/Berlin; if not, specify the offset${offset === undefined ? " with --zone" : `: --zone ${offset}`}`,
     );
-  if (given === undefined && zone !== "Z") say(`dates are read in the header's time zone, ${zone}`);
+  const fixed = `, which is a fixed offset. If the times follow daylight saving time, ${REDO} their region in --zone`;
+  if (given === undefined && zone !== undefined && zone !== "Z")
+    say(`dates are read in the header's time zone, ${zone}${isFixedOffset(zone) ? fixed : ""}`);
   else if (given !== undefined && zone !== undefined && given !== zone && !(zone === "Z" && /^UTC$/i.test(given)))
     say(`--zone ${given} overrides the time zone ${shown(text)} in the header`);
 }

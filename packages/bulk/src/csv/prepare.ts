@@ -2,7 +2,8 @@ import { counted, databasePath, hasCode, plainNode, RingtideError } from "@ringt
 import type { ImportSession } from "../import-session.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
-import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
+import { checkValues, markNotices, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
+import { marksOf } from "./columns/planned-columns.ts";
 import { requirePolicy } from "./influx/database.ts";
 import { influxPlanOf, typeNotices } from "./influx/plan.ts";
 import { InfluxRows } from "./influx/rows.ts";
@@ -23,6 +24,8 @@ export interface Prepared {
   /** A message for each column that cannot be imported. */
   readonly skipped: readonly string[];
   readonly headerLine?: number | undefined;
+  /** Whether marks such as `-` are read as null. A resumed import must do the same. */
+  readonly hasNullMarks?: boolean;
   /** Call it after the import. */
   readonly notices: () => Iterable<string>;
 }
@@ -30,6 +33,7 @@ export interface Prepared {
 export async function prepare(path: string, session: ImportSession, parts: PlanParts): Promise<Prepared> {
   const { options, say } = parts;
   const file = await textFileOf(path, parts);
+  await parts.opened?.(file);
   const influx = await detectInfluxFile(file, options);
   if (options.database !== undefined) {
     await requirePolicy(path, options.database, session);
@@ -103,16 +107,47 @@ async function prepareInflux(
 }
 
 async function prepareOrdinary(file: TextFile, session: ImportSession, parts: PlanParts): Promise<Prepared> {
-  const plan = await planOf(file, parts);
+  const first = await planOf(file, parts);
+  const hasNullMarks = await readsMarksAsNull(first, session, parts);
+  const plan = hasNullMarks ? first.withNullMarks() : first;
   const rows = new Rows(plan, session);
   const repeats = await check(rows, parts.passed);
   return {
     rows,
     repeats,
     skipped: plan.foreign,
+    hasNullMarks,
     headerLine: plan.layout.titles.line || undefined,
-    notices: () => [...zoneNotices(plan), ...rows.repeatedHourNotices(), ...valueNotices(plan, rows.targets.uses)],
+    notices: () => [
+      ...zoneNotices(plan),
+      ...rows.repeatedHourNotices(),
+      ...valueNotices(plan, rows.targets.uses),
+      ...markNotices(plan, rows.targets.uses),
+    ],
   };
+}
+
+/**
+ * Marks such as `-` are null if they would turn a new series of numbers into TEXT. If all such series exist, their types
+ * decide, and a numeric one rejects the row: scripts written for 0.5.0 rely on that exit code.
+ */
+async function readsMarksAsNull(plan: Plan, session: ImportSession, { defaults, passed }: PlanParts): Promise<boolean> {
+  if (plan.isExported || !plan.columns.some((column) => marksOf(column).length > 0)) return false;
+  if (defaults?.hasNullMarks === true) return true;
+  const rows = new Rows(plan, session);
+  const createsSeries = (): boolean =>
+    rows.targets.uses.some(({ column, isInferred }) => isInferred && marksOf(column).length > 0);
+  for await (const records of rows.read(passed)) {
+    await rows.targets.learn(records);
+    if (createsSeries()) return true;
+    if (records.length > 0 && !hasKeys(plan)) break;
+  }
+  return false;
+}
+
+/** Whether the series depend on the row. */
+function hasKeys({ deviceColumns, tagColumns, measurementAt }: Plan): boolean {
+  return deviceColumns.length + tagColumns.length > 0 || measurementAt !== undefined;
 }
 
 /** Runs the checks that need the cluster's types or all timestamps, before the first write. */
@@ -128,8 +163,7 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
   const repeats = await repeatsOf(rows, passed);
   // Check duplicates first: a value column looks mixed until its rows are split into series.
   checkRepeats(plan, repeats);
-  const hasKeys = plan.deviceColumns.length + plan.tagColumns.length > 0 || plan.measurementAt !== undefined;
-  if (hasKeys && plan.columns.some(mayBeInDoubt))
+  if (hasKeys(plan) && plan.columns.some(mayBeInDoubt))
     for await (const records of rows.read(passed)) await targets.learn(records);
   checkValues(plan, targets.uses);
   return repeats;

@@ -1,5 +1,5 @@
 import { counted, listed, shellQuoted } from "@ringtide/common";
-import type { PlannedColumn } from "../columns/planned-columns.ts";
+import { marksOf, type PlannedColumn } from "../columns/planned-columns.ts";
 import type { ColumnUse } from "../ingest/targets.ts";
 import { shown } from "../options.ts";
 import { ambiguous } from "../parsing/text-file.ts";
@@ -40,16 +40,32 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
           columns.slice(1).map(({ name }) => shown(name)),
           MAX_NAMED,
         )})`;
-  const nulls = words.map((word) => `--null ${shellQuoted(word)}`).join(" ");
+  const nulls = nullFlags(words);
   throw ambiguous(
     plan.file.path,
     `${where}${others}, which would make its series TEXT. If that means null, pass ${nulls}. To store text, pass ${typed("TEXT")}`,
   );
 }
 
+function nullFlags(words: readonly string[]): string {
+  return words.map((word) => `--null ${shellQuoted(word)}`).join(" ");
+}
+
+function isText({ type }: ColumnUse): boolean {
+  return type === "TEXT" || type === "STRING";
+}
+
+/** Marks such as `-` are null only in a file that creates their series, so both outcomes name the flag. */
+export function* markNotices({ nullMarks }: Plan, uses: readonly ColumnUse[]): Generator<string> {
+  const rejected = [...new Set(uses.flatMap((use) => (isText(use) ? [] : marksOf(use.column))))].slice(0, 20);
+  if (nullMarks.length > 0)
+    yield `once the series exist, import-csv rejects rows with such marks: later imports need ${nullFlags(nullMarks.slice(0, 20))}`;
+  else if (rejected.length > 0)
+    yield `rows with ${listed(rejected.map(shown), MAX_NAMED)} are rejected, because their series exist and have a type. If that means null, pass ${nullFlags(rejected)}`;
+}
+
 /** Reports which values were dropped, changed or guessed. */
 export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator<string> {
-  const isText = ({ type }: ColumnUse) => type === "TEXT" || type === "STRING";
   const others = [...new Set(uses.filter((use) => !isText(use)).map(({ column }) => column))];
   const texts = uses.filter(({ column, isInferred }) => isInferred && column.values.whyText !== undefined);
   for (const { name, values } of texts.slice(0, MAX_NAMED).map(({ column }) => column))
@@ -93,6 +109,6 @@ function* notFiniteNotices(uses: readonly ColumnUse[]): Generator<string> {
   if (columns.length === 0) return;
   const words = [...new Set(columns.flatMap(({ values }) => values.doubt?.words ?? []))].slice(0, 20);
   const names = columns.map(({ name }) => name);
-  const nulls = words.map((word) => `--null ${shellQuoted(word)}`).join(" ");
+  const nulls = nullFlags(words);
   yield `${words.join(", ")} is stored as a number in ${listed(names, MAX_NAMED)}, and distorts sums and averages. If it means null, ${REDO} ${nulls}`;
 }

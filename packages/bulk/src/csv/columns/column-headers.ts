@@ -2,12 +2,11 @@ import { asRingtideError, isNode, plainNode, quotedNode, splitSeries } from "@ri
 import { ownPath } from "@ringtide/sql";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import { type ReadOptions, shown } from "../options.ts";
-import { columnNamed, columnsNamed, hasReasons, type Layout } from "../parsing/layout.ts";
+import { columnNamed, columnsNamed, DEVICE_HEADER, hasReasons, type Layout } from "../parsing/layout.ts";
 import { unreadable } from "../parsing/text-file.ts";
 import { positionsOf } from "../times/time-columns.ts";
 
 const TYPED = /^(.*?)\s?[(\uff08](BOOLEAN|INT32|INT64|FLOAT|DOUBLE|TEXT|STRING|DATE|TIMESTAMP|BLOB|OBJECT)[)\uff09]$/s;
-const DEVICE = /^device(?:\((?:TEXT|STRING)\))?$/i;
 /** The header of the value column in a file with one row per measurement. */
 export const VALUE_NAME = /^_?(?:value|val|wert|messwert|valeur|valor|reading|result|data_?value|tag_?value)$/i;
 
@@ -145,7 +144,8 @@ function keyColumns(names: readonly string[], layout: Layout, options: ReadOptio
   const tags = tagColumn === undefined ? [] : take("--tag-column", tagColumn, columnsNamed(names, tagColumn));
   const tagColumns = tags.map((at) => ({ key: TYPED.exec(names[at] ?? "")?.[1] ?? names[at] ?? "", at }));
   // A measurement has only tags below it.
-  const usual = options.database === undefined ? names.findIndex((name, at) => DEVICE.test(name) && !used.has(at)) : -1;
+  const usual =
+    options.database === undefined ? names.findIndex((name, at) => DEVICE_HEADER.test(name) && !used.has(at)) : -1;
   const deviceColumns =
     deviceColumn === undefined
       ? take("", "", usual < 0 ? [] : [usual])

@@ -13,6 +13,8 @@ const IDENTIFIER = /^(?=.*\d)[\w-]+$/;
 const FAILURE = /^(?:[-?*._/]+|bad|err(?:or)?|none|nil|missing|invalid|no ?data|n\.?[ad]\.?|mm?|#.+|fault|offline)$/i;
 /** The markers that have no other meaning among numbers: dashes, stars, and errors such as #DIV/0! and #-1. */
 const NO_VALUE = /^(?:[-\u2013\u2014?*]+|#+|#[A-Z/0]+[!?]|#-\d+)$/;
+/** How older C libraries on Windows print the result of a failed calculation. */
+const WINDOWS_NAN = /^-?1[.,]#(?:QNAN|IND)0*$/;
 /** Numbers that often stand for a missing value. */
 const SENTINELS = new Set([
   ...[-99, -99.9, -99.99, -200, -999, -999.9, -999.99, -6999, -7999, -9999, -9999.9, -99_999, -999_999, -32_768],
@@ -141,7 +143,10 @@ export class ColumnSurvey {
   /** The words of a numeric column, if all of them plainly mean that a value is missing. */
   get noValueMarks(): readonly string[] {
     const words = [...(this.#words?.keys() ?? [])];
-    const areMarks = words.length <= MAX_WORDS && words.every((word) => NO_VALUE.test(word));
+    if (words.length > MAX_WORDS) return [];
+    // Only a numeric column has failed calculations, even if it has nothing else.
+    if (words.every((word) => WINDOWS_NAN.test(word))) return words;
+    const areMarks = words.every((word) => NO_VALUE.test(word) || WINDOWS_NAN.test(word));
     return areMarks && this.doubt?.kind === "words" ? words : [];
   }
 

@@ -8,13 +8,13 @@ const GROUPED: Readonly<Record<DecimalSign, RegExp>> = {
   point: /^[+-]?[1-9]\d{0,2}([,'’\s])\d{3}(?:\1\d{3})*(?:\.\d+)?$/,
   comma: /^[+-]?[1-9]\d{0,2}([.'’\s])\d{3}(?:\1\d{3})*(?:,\d+)?$/,
 };
+/** A number whose point could be a thousands separator. */
+export const LIKE_THOUSANDS = /^-?[1-9]\d{0,2}\.\d{3}$/;
 const MISSING = /^(?:|null|na|#?n\/a)$/i;
-/** How older C libraries on Windows print the result of a failed calculation. */
-const WINDOWS_NAN = /^-?1[.,]#(?:QNAN|IND)0*$/;
 
 /** Whether the text means null in a non-text column. */
 export function isMissing(text: string): boolean {
-  return text.length <= 4 ? MISSING.test(text) : text.includes("#") && WINDOWS_NAN.test(text);
+  return text.length <= 4 && MISSING.test(text);
 }
 
 /** Normalizes a number for `Number`. Returns undefined if it is invalid with this decimal separator. */

@@ -5,6 +5,7 @@ import type { CsvRecord } from "../parsing/records.ts";
 import { ambiguous, unreadable } from "../parsing/text-file.ts";
 import { repeatedIn, type Title, type Titles, titlesFor } from "./column-headers.ts";
 import { ColumnSurvey } from "./column-survey.ts";
+import { LIKE_THOUSANDS } from "./numbers.ts";
 import { UNIT_COLUMN, unitInHeader, unitsInRow } from "./units.ts";
 import type { ValueForm } from "./value-reader.ts";
 
@@ -22,6 +23,11 @@ const NO_NUMBERS: ReadonlySet<string> = new Set(["TEXT", "STRING", "BLOB", "DATE
 
 function isNumeric({ type, values }: Surveyed): boolean {
   return !NO_NUMBERS.has(type ?? values.type());
+}
+
+/** The marks such as `-` in a numeric column without a declared type. */
+export function marksOf({ type, values }: Surveyed): readonly string[] {
+  return type === undefined ? values.noValueMarks : [];
 }
 
 /** `--null -200` also matches `-200,0` and `-200.00`. */
@@ -92,7 +98,9 @@ export class ValueSurvey {
       const field = fields[at] ?? "";
       const isQuoted = quoted?.[at] === true;
       const isText = marksTexts && isQuoted && field !== "" && !field.includes(dialect.separator);
-      values.add(field, isQuoted, isText, line);
+      // A fourth decimal shows that the point in a sheet's number, such as 1.234, is no thousands separator.
+      const isExact = this.#options.isSheet === true && !isQuoted && LIKE_THOUSANDS.test(field);
+      values.add(isExact ? `${field}0` : field, isQuoted, isText, line);
     }
   }
 
@@ -109,7 +117,6 @@ export class ValueSurvey {
     const [path, options] = [this.#path, this.#options];
     const { dialect, titles } = this.#layout;
     this.#checkNames();
-    this.#readMarksAsNull();
     const rowUnits = unitsInRow(
       this.#layout,
       this.#titles.columns.map(({ at }) => at),
@@ -137,12 +144,11 @@ export class ValueSurvey {
   }
 
   /**
-   * A mark such as `-` among the numbers of one column also means null in the columns that have nothing else. Stars and
-   * question marks do not, because such a column may flag its rows.
+   * Makes marks such as `-` null in the numeric columns, and returns them. They are also null in the columns that have
+   * nothing else, except for stars and question marks, because such a column may flag its rows.
    */
-  #readMarksAsNull(): void {
-    if (this.#titles.isExported) return;
-    const marks = new Set(this.#all.flatMap(({ type, values }) => (type === undefined ? values.noValueMarks : [])));
+  readMarksAsNull(): readonly string[] {
+    const marks = new Set(this.#all.flatMap(marksOf));
     const otherMarks = new Set(marks.values().filter((mark) => !/[*?]/.test(mark) || mark.startsWith("#")));
     const withMarks = (column: Surveyed): Surveyed => {
       const { type, values } = column;
@@ -150,6 +156,7 @@ export class ValueSurvey {
       return { ...column, isNull: (text) => marks.has(text) || column.isNull?.(text) === true };
     };
     for (const [key, columns] of this.#byMeasurement) this.#byMeasurement.set(key, columns.map(withMarks));
+    return [...marks];
   }
 
   #checkNames(): void {

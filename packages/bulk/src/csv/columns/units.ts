@@ -8,6 +8,9 @@ export const UNIT_COLUMN = /^(?:units?|uom|unit of measure(?:ment)?|einheit|eenh
 const BRACKETED = /(?:\(([^()]{1,16})\)|\[([^[\]]{1,16})\])\s*$/;
 /** Units that are recognized without brackets, because no word or abbreviation has their spelling. */
 const UNMISTAKABLE = /^(?:[°º][CF]|℃|%|[kMG]W|[kMG]?(?:Wh|VAh?|varh)|[hk]Pa|Hz|ppm|m³|m\/s|km\/h)$/;
+/** The words that say how a logger has computed a value. */
+const STATISTIC =
+  /^(?:avg|ave|average|mean|median|min(?:imum)?|max(?:imum)?|sum|tot(?:al)?|smp|sample|std|stdd?ev|inst|first|last)\.?$/i;
 /** Symbols that also name a phase, a channel, a minimum or a direction. They count only beside their quantity. */
 const QUANTITIES = new Map(
   Object.entries({
@@ -42,7 +45,10 @@ export function unitsInRow({ unitRows }: Layout, columns: readonly number[]): Re
   let best = new Map<number, string>();
   for (const { fields } of unitRows) {
     const cells = columns.map((at) => [at, (fields[at] ?? "").trim().replace(/^[[(]\s*(.*?)\s*[\])]$/, "$1")] as const);
-    const filled = cells.filter(([, text]) => /^(?!-+$).{1,32}$/.test(text));
+    const words = cells.filter(([, text]) => /^(?!-+$).{1,32}$/.test(text));
+    // Beside `avg` or `max`, `min` is a minimum.
+    const hasStatistics = words.some(([, text]) => STATISTIC.test(text) && !isUnit(text));
+    const filled = words.filter(([, text]) => !(hasStatistics && STATISTIC.test(text)));
     const known = filled.filter(([, text]) => isUnit(text));
     // In a row that has mostly known units, the other words are units too.
     const units = known.length * 2 >= filled.length ? filled : known;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { diskError } from "@ringtide/common/node";
 import { REJECTS_SUFFIX } from "../ingest/rejected-rows.ts";
 import type { ReadOptions } from "../options.ts";
-import { encodingOf, firstBytesOf, textOf, unreadable } from "../parsing/text-file.ts";
+import { firstBytesOf, type TextFile, textOf, unreadable } from "../parsing/text-file.ts";
 import { maxUnpackedBytes, tooLarge, type Unpacking, writeUnpacked } from "./unpacked-file.ts";
 
 /* Turns the user's file into text that can be read several times: a workbook or an archive is unpacked once. */
@@ -59,13 +59,8 @@ export async function withTable<T>(path: string, parts: TableParts, use: (table:
 }
 
 /** Returns the start of the table for display, with long lines truncated. */
-export async function firstLinesOf(
-  { path, storedAt, options }: Table,
-  count: number,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
-  const { encoding } = await encodingOf(path, options.encoding, signal, storedAt);
-  for await (const start of textOf({ path, storedAt, encoding, signal }))
+export async function firstLinesOf(file: TextFile, count: number): Promise<readonly string[]> {
+  for await (const start of textOf(file))
     return start
       .split(/\r*\n|\r/, count)
       .map((line) => (line.length > MAX_SHOWN_CHARACTERS ? `${line.slice(0, MAX_SHOWN_CHARACTERS)}...` : line));
@@ -88,7 +83,7 @@ async function unpack(
     if (archive.isWorkbook) {
       refuseFlags(path, "a workbook", options, ["separator", "quotes", "encoding"]);
       if (!isInner) refuseFlags(path, "a workbook", options, ["entry"]);
-      const { readWorkbook, chooseSheet, sheetAsCsv } = await import("./workbook.ts");
+      const { readWorkbook, chooseSheet, writeSheet } = await import("./workbook.ts");
       const workbook = await readWorkbook(from, archive, unpacking);
       onChoices?.(
         "sheet",
@@ -96,8 +91,8 @@ async function unpack(
       );
       const sheet = chooseSheet(workbook, options.sheet, unpacking);
       const storedAt = join(directory, "sheet");
-      await writeUnpacked(storedAt, sheetAsCsv(workbook, sheet, options.decimal, unpacking), unpacking);
-      return { storedAt, options: { ...options, separator: ",", quotes: "doubled", encoding: "utf-8" } };
+      await writeSheet(storedAt, { workbook, sheet, decimal: options.decimal, unpacking });
+      return { storedAt, options: { ...options, separator: ",", quotes: "doubled", encoding: "utf-8", isSheet: true } };
     }
     if (isInner) throw unreadable(path, "the archive contains another archive: unpack it");
     onChoices?.("entry", archive.tables);

@@ -1,23 +1,24 @@
-import { readFile, stat } from "node:fs/promises";
+import { readFile, rm, stat } from "node:fs/promises";
 import { bytesText, counted, listed } from "@ringtide/common";
 import { readXlsx, streamXlsxRows, XLSX_MAX_ROWS_PER_SHEET } from "hucre/xlsx";
+import { LIKE_THOUSANDS } from "../columns/numbers.ts";
 import { type DecimalSign, shown } from "../options.ts";
 import { unreadable } from "../parsing/text-file.ts";
 import { DAY_MS, two } from "../times/dates.ts";
 import { type Archive, damaged } from "./archive.ts";
-import { tooLarge, type Unpacking } from "./unpacked-file.ts";
+import { formulasWithoutResult } from "./formulas.ts";
+import { TimeDrift, withoutDrift } from "./time-drift.ts";
+import { tooLarge, type Unpacking, writeUnpacked } from "./unpacked-file.ts";
 
 /* Converts a sheet of an .xlsx workbook to CSV, so that one importer reads both. Row N becomes line N. */
 
 const MIB = 1024 * 1024;
 /** The library holds the packed file in memory, and the parsed form of all parts except the sheets. */
 const MAX_FILE_BYTES = 256 * MIB;
-const MAX_SHARED_BYTES = 64 * MIB;
+/** Short texts take about 17 times their size in memory. */
+const MAX_SHARED_BYTES = 16 * MIB;
 const PIECE_CHARACTERS = 64 * 1024;
 const MAX_NAMED = 5;
-/** A cell of the type `str` has a result, which may be the empty text. */
-const FORMULA_WITHOUT_RESULT = /<c (?![^<>]*t="str")[^<>]*><f[^<]*(?:<\/f>)?(?:<v ?\/>|<v><\/v>)?<\/c>/g;
-const MAX_FORMULA_CHARACTERS = 16 * 1024;
 /** The dates that the library returns for day number 0, by date system. */
 const DAY_ZERO_MS = { 1900: Date.UTC(1899, 11, 31), 1904: Date.UTC(1904, 0, 1) };
 /** Smaller day numbers are times of day or durations. */
@@ -29,6 +30,7 @@ interface Sheet {
 }
 
 export interface Workbook {
+  readonly archive: Archive;
   readonly bytes: Uint8Array;
   readonly sheets: readonly Sheet[];
   readonly dayZeroMs: number;
@@ -36,7 +38,8 @@ export interface Workbook {
 
 export async function readWorkbook(storedAt: string, archive: Archive, unpacking: Unpacking): Promise<Workbook> {
   await checkSizes(storedAt, archive, unpacking);
-  await checkParts(archive, unpacking);
+  // The library does not verify the checksum of a sheet, and accepts any size for a part that declares 0.
+  for (const entry of archive.entries) for await (const _ of archive.read(entry)) unpacking.signal.throwIfAborted();
   const bytes = await readFile(storedAt);
   const sheets: Sheet[] = [];
   try {
@@ -46,7 +49,7 @@ export async function readWorkbook(storedAt: string, archive: Archive, unpacking
         return false;
       },
     });
-    return { bytes, sheets, dayZeroMs: DAY_ZERO_MS[dateSystem] };
+    return { archive, bytes, sheets, dayZeroMs: DAY_ZERO_MS[dateSystem] };
   } catch (error) {
     throw damaged(unpacking, error);
   }
@@ -64,28 +67,6 @@ async function checkSizes(storedAt: string, archive: Archive, unpacking: Unpacki
   if (sizeOf(shared) > MAX_SHARED_BYTES) throw refuse("the workbook's texts and styles exceed", MAX_SHARED_BYTES);
 }
 
-/**
- * Reads every part once. The library does not verify the checksum of a sheet, accepts any size for a part that declares 0,
- * and returns a formula without a result as an empty cell.
- */
-async function checkParts(archive: Archive, { say }: Unpacking): Promise<void> {
-  let formulas = 0;
-  for (const entry of archive.entries) {
-    let rest = "";
-    for await (const chunk of archive.read(entry)) {
-      if (!entry.fileName.startsWith("xl/worksheets/")) continue;
-      const text = rest + chunk.toString("latin1");
-      formulas += text.match(FORMULA_WITHOUT_RESULT)?.length ?? 0;
-      // The next chunk may complete the cell after the last end tag.
-      rest = text.slice(Math.max(0, text.lastIndexOf("</c>"), text.length - MAX_FORMULA_CHARACTERS));
-    }
-  }
-  if (formulas > 0)
-    say(
-      `the workbook has ${counted(formulas, "formula")} without a saved result, read as null: open it in a spreadsheet program, and save it again`,
-    );
-}
-
 /** Returns the given sheet, or else the first visible one. */
 export function chooseSheet({ sheets }: Workbook, given: string | undefined, { path, say }: Unpacking): string {
   const sheet = sheets.find(({ name, isHidden }) => (given === undefined ? !isHidden : name === given));
@@ -99,24 +80,53 @@ export function chooseSheet({ sheets }: Workbook, given: string | undefined, { p
   return sheet.name;
 }
 
-/** Yields the sheet as comma-separated UTF-8. Numbers are written with `decimal`, as the importer will read them. */
-export async function* sheetAsCsv(
-  { bytes, dayZeroMs }: Workbook,
-  sheet: string,
-  decimal: DecimalSign | undefined,
-  unpacking: Unpacking,
+interface SheetParts {
+  readonly workbook: Workbook;
+  readonly sheet: string;
+  /** Numbers are written with this separator, as the importer will read them. */
+  readonly decimal: DecimalSign | undefined;
+  readonly unpacking: Unpacking;
+}
+
+/** Writes the sheet to a new file, as comma-separated UTF-8. */
+export async function writeSheet(target: string, parts: SheetParts): Promise<void> {
+  const { workbook, sheet, unpacking } = parts;
+  const position = workbook.sheets.findIndex(({ name }) => name === sheet);
+  const formulas = await formulasWithoutResult(workbook.archive, position);
+  if (formulas > 0)
+    unpacking.say(
+      `the sheet has ${counted(formulas, "formula")} without a saved result, read as null: open it in a spreadsheet program, and save it again`,
+    );
+  const drift = new TimeDrift();
+  await writeUnpacked(
+    target,
+    sheetAsCsv(parts, (ms, column) => drift.add(ms, column)),
+    unpacking,
+  );
+  if (drift.count === 0) return;
+  // Only the whole sheet shows whether milliseconds are drift or data. The first conversion has said its notices.
+  await rm(target);
+  const silent = { ...parts, unpacking: { ...unpacking, say: (): void => {} } };
+  await writeUnpacked(target, sheetAsCsv(silent, withoutDrift), unpacking);
+  unpacking.say(`rounded ${counted(drift.count, "time")} that had drifted a few milliseconds from a whole second`);
+}
+
+/** `timeOf` returns the time to write for that of a cell. */
+async function* sheetAsCsv(
+  { workbook: { bytes, dayZeroMs }, sheet, decimal, unpacking }: SheetParts,
+  timeOf: (ms: number, column: number) => number,
 ): AsyncGenerator<Buffer> {
   let text = "";
   let lines = 0;
   let width = 0;
   let multiline = 0;
-  const fieldOf = (cell: unknown): string => {
+  const fieldOf = (cell: unknown, column: number): string => {
     if (typeof cell === "number") return numberField(cell, decimal);
-    if (cell instanceof Date) return dateField(cell, dayZeroMs);
+    if (cell instanceof Date) return dateField(new Date(timeOf(cell.getTime(), column)), dayZeroMs);
     if (typeof cell !== "string") return cell === true || cell === false ? String(cell) : "";
     const line = cell.replaceAll(/\r\n?|\n/g, " ");
     if (line !== cell) multiline++;
-    return /[",]/.test(line) ? `"${line.replaceAll('"', '""')}"` : line;
+    return /[",]/.test(line) || LIKE_THOUSANDS.test(line) ? `"${line.replaceAll('"', '""')}"` : line;
   };
   try {
     for await (const { index, values } of streamXlsxRows(bytes, { sheet })) {
@@ -126,7 +136,7 @@ export async function* sheetAsCsv(
       text += "\n".repeat(index - lines);
       lines = index + 1;
       for (let at = 0; at < width; at++) {
-        text += (at === 0 ? "" : ",") + fieldOf(values[at]);
+        text += (at === 0 ? "" : ",") + fieldOf(values[at], at);
         if (text.length < PIECE_CHARACTERS) continue;
         yield Buffer.from(text);
         text = "";
@@ -141,8 +151,7 @@ export async function* sheetAsCsv(
 }
 
 function numberField(value: number, decimal: DecimalSign | undefined): string {
-  // With a fourth decimal, 1.234 cannot be mistaken for thousands.
-  const text = String(value).replace(/^-?[1-9]\d{0,2}\.\d{3}$/, (digits) => `${digits}0`);
+  const text = String(value);
   return decimal === "comma" && text.includes(".") ? `"${text.replace(".", ",")}"` : text;
 }
 

@@ -92,6 +92,7 @@ export class LastPass {
       say(`rejected: ${rows.plan.file.path}: line ${record.line}: ${reason}`);
     const saves = saveRejected !== undefined && rejected.length > 0;
     this.#place = {
+      ...before,
       line: batch.lastLine,
       rows: before.rows + batch.rows,
       rejected: before.rejected + rejected.length,

@@ -17,6 +17,8 @@ export interface Place {
   readonly shortened: number;
   /** Rows already older than their TTL, counted once per device. */
   readonly expired: number;
+  /** The first run read marks such as `-` as null, because their series did not exist yet. */
+  readonly hasNullMarks?: true;
 }
 
 export const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0, empty: 0, shortened: 0, expired: 0 };

@@ -19,6 +19,7 @@ const LONGEST_KEPT_PREAMBLE = 64 * 1024;
 const MAX_UNIT_ROWS = 4;
 const MAX_CANDIDATES = 8;
 const UNNAMED_PENALTY = 0.6;
+export const DEVICE_HEADER = /^device(?:\((?:TEXT|STRING)\))?$/i;
 export const MAX_COLUMNS = 100_000;
 
 export interface Layout {
@@ -295,7 +296,8 @@ function* candidateOf(
   const names = trimmed(titles);
   const width = names.length;
   const whole = sample.filter(({ fields }) => fields.length === width);
-  const table = { names, rows: (whole.length * 2 >= sample.length ? whole : sample).map(trimmed) };
+  const rows = (whole.length * 2 >= sample.length ? whole : sample).map(trimmed);
+  const table = { names, rows, keys: keysIn(names, options) };
   const listed = options.timeColumn === undefined ? undefined : columnsNamed(names, options.timeColumn);
   if (options.timeColumn !== undefined && listed === undefined) return;
   const roles = options.timeFormat === undefined ? decidedIn(names)?.roles : undefined;
@@ -312,6 +314,14 @@ function* candidateOf(
   const weight = found === undefined ? 0.5 : isNamed ? 2 : 1;
   const penalty = acceptsUnnamed(options) || namesMostColumns(layout) ? 1 : UNNAMED_PENALTY;
   yield { layout, score: weight * penalty * (whole.length + 1 - 1 / width) };
+}
+
+/** Returns the columns that name a row's device or measurement. */
+function keysIn(names: readonly string[], options: ReadOptions): readonly number[] {
+  const lists = [options.deviceColumn, options.tagColumn, options.measurementColumn];
+  const listed = lists.flatMap((list) => (list === undefined ? [] : (columnsNamed(names, list) ?? [])));
+  const device = options.deviceColumn === undefined ? names.findIndex((name) => DEVICE_HEADER.test(name)) : -1;
+  return device < 0 ? listed : [...listed, device];
 }
 
 /** False for a row above the header that is as wide as the data, such as `Meter,7,,,,` or a row of serial numbers. */

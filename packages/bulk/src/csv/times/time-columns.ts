@@ -51,6 +51,8 @@ const ROWS_TESTED = 30;
 export interface Table {
   readonly names: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  /** The columns that name a row's device or measurement. */
+  readonly keys?: readonly number[];
 }
 
 /** Lowercases a header and strips a bracketed unit or a time zone. */
@@ -235,6 +237,17 @@ class Finder {
     return steps.length > 0 && steps.length * 2 >= times && isOrdered && !isLabelled;
   }
 
+  /**
+   * Whether a tenth of the rows would overwrite another without this time of day. With one row a day for each series,
+   * it stays a series of its own, so that the file has the timestamps that 0.5.0 gave it.
+   */
+  #separatesRows(date: readonly number[], clock: number): boolean {
+    const { rows, keys = [] } = this.#table;
+    const distinct = (columns: readonly number[]): number =>
+      new Set(rows.map((row) => JSON.stringify(columns.map((at) => row[at])))).size;
+    return (distinct([...keys, ...date, clock]) - distinct([...keys, ...date])) * 10 >= rows.length;
+  }
+
   /** False for a column that is named like a part of the time but is more likely a measurement. */
   #isPart(coarse: readonly number[], at: number): boolean {
     const [word = "", before = ""] = [this.#words.get(at), this.#words.get(at - 1)];
@@ -253,7 +266,7 @@ class Finder {
     const isNamed = (at: number) =>
       this.#isListed ||
       (namesClock(nameOf(at)) && (at === nextAt || this.#words.get(at) !== "")) ||
-      arePair(nameOf(nextAt - 1), nameOf(at));
+      (arePair(nameOf(nextAt - 1), nameOf(at)) && this.#separatesRows(date, at));
     const clock = among.find(
       (at) =>
         (at === nextAt || isNamed(at)) &&

@@ -9,6 +9,7 @@ import {
   parseReadFlags,
   previewTable,
   type Table,
+  type TextFile,
   withTable,
 } from "@ringtide/bulk/csv";
 import { bindStatement } from "@ringtide/client/internal";
@@ -113,10 +114,11 @@ async function read(table: Table): Promise<void> {
     nextProgressMs = performance.now() + PROGRESS_MS;
     report({ progress: { bytes, totalBytes: table.sizeBytes, isWriting } });
   };
-  const parts = { session, signal, say, passed, defaults: job.defaults };
+  // Unlike a script, the page has no exit code to keep, so marks are null for existing series too.
+  const parts = { session, signal, say, passed, defaults: { ...job.defaults, hasNullMarks: true } as const };
   if (job.step === "preview") {
-    report({ lines: await firstLinesOf(table, FIRST_LINES, signal) });
-    report({ preview: previewOf(await previewTable(table, parts)) });
+    const opened = async (file: TextFile): Promise<void> => report({ lines: await firstLinesOf(file, FIRST_LINES) });
+    report({ preview: previewOf(await previewTable(table, { ...parts, opened })) });
     return;
   }
   const result = await importTable(table, {
