@@ -188,6 +188,11 @@ describe("with passwords", () => {
     expect(await asRoot("COUNT TIMESERIES root.site")).toBe("1");
   });
 
+  it("prefers a time zone that the file states above its header to that of the browser", async () => {
+    const { preview } = await upload("root", "time zone, UTC+0200\nTime,v\n2021-01-01 02:00,1\n");
+    expect(preview?.range?.from).toBe(String(Date.UTC(2021, 0, 1)));
+  });
+
   it("takes the paths and types of an export", async () => {
     const { id } = await upload("root", "Time,root.export.d.day(DATE)\n5,2021-02-03\n");
     await post("root", "import/run", { id });

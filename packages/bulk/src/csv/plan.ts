@@ -126,6 +126,8 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
     );
   if (zone !== undefined && hasLocalTimes && before?.zone === undefined) checkZone(path, zone, parts.options.zone, say);
   const needsZone = hasLocalTimes || options.dates === "spreadsheet";
+  // The user's own zone is a worse default than one that the file states. Without a default, it stays UTC, as in 0.5.0.
+  if (needsZone && parts.defaults?.zone !== undefined) options.zone ??= zoneInPreamble(layout, say);
   const assumedZone = options.zone === undefined && needsZone ? (parts.defaults?.zone ?? "UTC") : undefined;
   options.zone ??= needsZone || options.start !== undefined ? parts.defaults?.zone : undefined;
   const decided = {
@@ -148,6 +150,17 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
 /** Joins the headers and units of the time columns. */
 function timeHeading({ titles, unitRows, time }: Layout): string {
   return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
+}
+
+/** Returns the zone in a line above the header, such as `time zone, UTC+0000`. */
+function zoneInPreamble({ preamble }: Layout, say: (what: string) => void): string | undefined {
+  const stated = preamble.find(({ text }) => /^\W*(?:time.?zone|zeitzone)\b/i.test(text));
+  const zone = zoneInHeader(stated?.text ?? "")?.zone;
+  if (stated === undefined || zone === undefined) return undefined;
+  say(
+    `dates are read in the time zone of line ${stated.line}: ${shown(stated.text)}. If that is wrong, ${REDO} --zone`,
+  );
+  return zone;
 }
 
 /** Returns the date order in a header such as `Date (MM/DD/YYYY)`. */
