@@ -27,6 +27,11 @@ export const TIME_MACROS: readonly string[] = [
   `_bucket_in_zone(width, t, z, origin := NULL, shift := NULL) AS pg._bucket_start(width, t, z, timezone(z, t),
     time_bucket(width::INTERVAL, timezone(z, t) - coalesce(shift::INTERVAL, '0s'), coalesce(timezone(z, origin::TIMESTAMPTZ),
       TIMESTAMP '2000-01-03')) + coalesce(shift::INTERVAL, '0s'))`,
+  `_bucket_overloads(width, t, z VARCHAR) AS pg._bucket_in_zone(width, t::TIMESTAMPTZ, z),
+    (width, t, origin_or_offset) AS time_bucket(width, t, origin_or_offset)`,
+  // DuckDB chooses an overload before it knows the type of an aggregate. It does know that of a lambda's parameter.
+  `_bucket_by_type(width, t, third) AS apply([{w: width::INTERVAL, t: t, third: third}],
+    lambda x: pg._bucket_overloads(x['w'], x['t'], x['third']))[1]`,
   // DuckDB's fields are integers.
   "date_part(unit, t) AS date_part(unit, t)::DOUBLE",
   "_seconds(unit, t) AS microsecond(t) / if(unit ILIKE 'm%', 1e3, 1e6)",
@@ -103,16 +108,20 @@ function bucketInZone({ node, notices }: CallSite): Expression | undefined {
   const [width, time, zone, origin, offset] = BUCKET_ARGUMENTS.map(
     (name) => node.arguments[names.indexOf(name)]?.expression,
   );
-  // The types of DuckDB's own functions are unknown here. In this place, they give an origin or an offset.
-  const isZone = typeOf(zone) === "text" || (typeOf(zone) === "" && zone?.class !== "FUNCTION");
-  if (!width || !time || !zone || !isZone) return undefined;
+  if (!width || !time || !zone || !["text", ""].includes(typeOf(zone))) return undefined;
+  const callMacro = (name: string, ...operands: Expression[]): Expression =>
+    redirect({ ...node, arguments: call("time_bucket", ...operands).arguments }, "pg", name);
+  // A third and last argument can also be an origin or an offset. Only DuckDB knows the types of most functions.
+  const isLastAndUnnamed = names.length === 3 && node.arguments[2]?.name === "";
+  if (isLastAndUnnamed && typeOf(zone) === "" && zone.class !== "PARAMETER")
+    return callMacro("_bucket_by_type", width, readAs(time, "timestamptz"), zone);
   if (names.some((name, index) => !BUCKET_ARGUMENTS.includes(name ?? "") || names.indexOf(name) < index))
     refuse("this form of time_bucket", `Its arguments are ${BUCKET_ARGUMENTS.join(", ")}.`);
   if (isAmbiguousZone(textOf(zone)))
     notices.add(`PostgreSQL may read the time zone "${textOf(zone)}" differently. Use a name such as Europe/Berlin.`);
   const operands = [width, coerced(time, "timestamptz"), zone];
   if (origin || offset) operands.push(readAs(origin ?? NULL, "timestamptz"), offset ?? NULL);
-  return redirect({ ...node, arguments: call("time_bucket", ...operands).arguments }, "pg", "_bucket_in_zone");
+  return callMacro("_bucket_in_zone", ...operands);
 }
 
 /** TimescaleDB's `first(value, time)` and `last(value, time)`, which return a NULL value like any other. */

@@ -62,12 +62,34 @@ describe("TimescaleDB's functions", () => {
     ["'1 day', t, 'Atlantic/Azores'", "2024-10-27 00:30+00", "2024-10-27 02:00:00+02"],
     ["'1 day', t, 'Atlantic/Azores'", "2024-10-27 12:30+00", "2024-10-27 02:00:00+02"],
     ["'1 day', t, 'Atlantic/Azores'", "2024-03-31 12:30+00", "2024-03-31 03:00:00+02"],
+    ["'6 hours', t, trim(' Europe/Paris')", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t, 'Europe/' || 'Paris'", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t, max(trim('Europe/Paris')) OVER ()", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t, (SELECT concat('Europe/', 'Paris'))", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t::timestamp, trim('Europe/Paris')", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    ["'6 hours', t, timezone => trim('Europe/Paris')", "2024-07-01 12:30+02", "2024-07-01 12:00:00+02"],
+    [`'8 hours', t, trim('Europe/Paris'), "offset" => '6 hours'`, "2024-07-01 13:00+02", "2024-07-01 06:00:00+02"],
+    ["'6 hours', t, (SELECT epoch_ms(0))", "2024-07-01 12:30+02", "2024-07-01 07:00:00+02"],
+    ["'6 hours', t::timestamp, epoch_ms(0)", "2024-07-01 12:30+02", "2024-07-01 12:00:00"],
+    ["'6 hours', max(t), median(interval '1 hour')", "2024-07-01 12:30+02", "2024-07-01 09:00:00+02"],
+    ["'6 hours', t, median(interval '1 hour') OVER ()", "2024-07-01 12:30+02", "2024-07-01 09:00:00+02"],
     ["'6 hours', t, epoch_ms(0)", "2024-07-01 12:30+02", "2024-07-01 07:00:00+02"],
     ["'6 hours', t", "2024-07-01 12:30+02", "2024-07-01 08:00:00+02"],
     ["'6 hours', t, interval '1 hour'", "2024-07-01 12:30+02", "2024-07-01 09:00:00+02"],
   ])("time_bucket(%s) of %s is %s", async (operands, time, start) => {
     const sql = `SELECT time_bucket(${operands}) FROM (SELECT timestamptz '${time}' AS t FROM assets LIMIT 1) q`;
     expect((await run(sql, { tables })).rows).toEqual([[start]]);
+  });
+
+  it.each([
+    "SELECT time_bucket('6 hours', t, z) FROM q GROUP BY time_bucket('6 hours', t, z)",
+    "SELECT time_bucket('6 hours', max(t), max(z)) FROM q",
+    "SELECT time_bucket('6 hours', t, trim(z)) FROM q GROUP BY t, trim(z)",
+    "SELECT (SELECT time_bucket('6 hours', t, z)) FROM q",
+    "SELECT apply([z], lambda v: time_bucket('6 hours', t, v))[1] FROM q",
+  ])("a computed zone applies in %s", async (sql) => {
+    const row = "SELECT timestamptz '2024-07-01 12:30+02' AS t, trim('Europe/Paris') AS z FROM assets LIMIT 1";
+    expect((await run(`WITH q AS (${row}) ${sql}`, { tables })).rows).toEqual([["2024-07-01 12:00:00+02"]]);
   });
 
   it("time_bucket takes its width and zone as parameters", async () => {

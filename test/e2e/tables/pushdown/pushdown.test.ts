@@ -38,6 +38,7 @@ test.each([
   ["time_bucket('15 minutes', time)", 900],
   ["time_bucket(interval '1 day', time, 'Asia/Kathmandu')", 900],
   ["time_bucket('6 hours', time, 'Europe/Berlin')", 3600],
+  ["time_bucket('6 hours', time, 'Europe/' || 'Berlin')", 3600],
   ["time_bucket('15 minutes', time, 'Australia/Lord_Howe')", 900],
   ["date_bin('1 hour', time, '2001-01-01 00:10Z')", 600],
   ["date_trunc('day', time, 'Europe/Berlin')", 3600],
