@@ -1,2 +1,2 @@
-export { engineLimits, MIN_ENGINE_BYTES } from "./execution/memory.ts";
+export { describeLimits, engineLimits, MIN_ENGINE_BYTES } from "./execution/memory.ts";
 export { type GatewayOptions, startGateway } from "./gateway.ts";

@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { addressText, bytesText, isLoopback } from "@ringtide/common";
-import { asDiskError, createLogger } from "@ringtide/common/node";
+import { addressText, isLoopback } from "@ringtide/common";
+import { asDiskError, createLogger, machineMemory } from "@ringtide/common/node";
 import { commandLine, runProgram, say, stopSignal, withHelpLast } from "@ringtide/program";
-import { startGateway } from "@ringtide/tables";
+import { describeLimits, startGateway } from "@ringtide/tables";
 import { gatewayOptionsOf, READY, requireEngines, TABLES_FLAGS, TABLES_PORT } from "./flags.ts";
 
 /* Entry point of tables.sh. */
@@ -26,7 +26,7 @@ async function run(argv: readonly string[]): Promise<void> {
   const gateway = await startGateway({ ...options, logger });
   if (options.tls === undefined && !isLoopback(options.listen.host))
     say("warning: passwords and rows cross the network unencrypted; use --listen-cert and --listen-key");
-  say(`--max-engines is ${options.maxEngines}, and --engine-memory is ${bytesText(options.engineMemoryBytes)}`);
+  for (const line of describeLimits(options, machineMemory().totalBytes)) say(line);
   say(`${READY}PostgreSQL clients can connect to ${addressText(options.listen)}, database ringtide`);
   await stopped;
   await gateway.close();

@@ -31,7 +31,8 @@ export class Engines {
 
   constructor(options: EnginesOptions) {
     this.#options = options;
-    this.#engines = new Pool({ maxProcesses: options.maxEngines, idleMs: IDLE_MS, startDelayMs: 200 });
+    const { maxEngines: maxProcesses, spareEngines: spareProcesses } = options;
+    this.#engines = new Pool({ maxProcesses, spareProcesses, idleMs: IDLE_MS, startDelayMs: 200 });
   }
 
   async *run(user: string, schema: Schema, request: EngineRequest, signal: AbortSignal): Results {

@@ -3,6 +3,10 @@ import type { Child } from "./child.ts";
 
 export interface PoolOptions {
   readonly maxProcesses: number;
+  /** Further processes, which start only while the statements of all others stall. */
+  readonly spareProcesses?: number;
+  /** How long a statement waits for its client before it counts as stalled. */
+  readonly stalledMs?: number;
   readonly idleMs: number;
   /** How long a statement waits for a busy process of its key before another one is started. */
   readonly startDelayMs: number;
@@ -36,7 +40,7 @@ export class Pool {
   /** The least recently used process comes first. */
   readonly #members = new Map<Child, Member>();
   readonly #waiters = new Set<Waiter>();
-  /** Cancels each statement that has waited for its client for `STALLED_MS`. The longest wait comes first. */
+  /** Cancels each statement that has stalled. The longest wait comes first. */
   readonly #stalled = new Set<() => void>();
   #isClosed = false;
 
@@ -84,13 +88,13 @@ export class Pool {
 
   /**
    * Records that a statement waits for its client, until the returned function is called. If the statements of all
-   * processes stall while another one needs a process, the pool cancels one of them.
+   * processes stall while another one needs a process, the pool starts a spare one, or else cancels one of them.
    */
   pause(cancel: () => void): () => void {
     const timer = setTimeout(() => {
       this.#stalled.add(cancel);
       this.#dispatch();
-    }, STALLED_MS);
+    }, this.#options.stalledMs ?? STALLED_MS);
     return () => {
       clearTimeout(timer);
       this.#stalled.delete(cancel);
@@ -117,7 +121,11 @@ export class Pool {
       this.#waiters.delete(waiter);
     }
     const [cancelOldest] = this.#stalled;
-    if (this.#waiters.size > 0 && this.#stalled.size >= this.#options.maxProcesses) cancelOldest?.();
+    if (this.#waiters.size > 0 && this.#stalled.size >= this.#maxWithSpares) cancelOldest?.();
+  }
+
+  get #maxWithSpares(): number {
+    return this.#options.maxProcesses + (this.#options.spareProcesses ?? 0);
   }
 
   #take({ key, sinceMs, start, isDelayOver }: Waiter): Child | undefined {
@@ -127,7 +135,8 @@ export class Pool {
     const reusable = idle.findLast(([, member]) => member.key === key);
     if (reusable !== undefined) return lend(reusable, key);
     if (!isDelayOver && this.has(key)) return undefined;
-    if (this.#members.size >= this.#options.maxProcesses) {
+    const areAllStalled = this.#stalled.size >= this.#members.size;
+    if (this.#members.size >= (areAllStalled ? this.#maxWithSpares : this.#options.maxProcesses)) {
       const unwanted = idle.find(([, member]) => !this.#waiters.values().some((other) => other.key === member.key));
       const evicted = unwanted ?? (performance.now() - sinceMs > MAX_OVERTAKEN_MS ? idle[0] : undefined);
       if (evicted === undefined) return undefined;
