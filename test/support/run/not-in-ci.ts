@@ -104,7 +104,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "packages/cli/test/local-cluster.e2e.test.ts", packages: ["cli"] },
   { files: "packages/session/test/composition/matrix.long.test.ts", packages: ["sql", "query", "session"] },
   { files: "packages/session/test/into-{fleets,keys}.long.test.ts", packages: ["session", "query"] },
-  { files: "packages/tables/test/{logins.e2e,engine/values.long}.test.ts", packages: ["tables"] },
+  { files: "packages/tables/test/{logins.e2e,schema.e2e,engine/values.long}.test.ts", packages: ["tables"] },
   { files: "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts", packages: ["testkit"] },
 
   // These are long examples on simulated nodes. CI always runs a simulator mode for each of their subjects.

@@ -15,7 +15,7 @@ import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./meas
 const MAX_MEASUREMENTS = 200;
 const MAX_TABLES = 1000;
 const MAX_NOTICES = 10;
-const KEEP_MS = 3000;
+export const KEEP_MS = 3000;
 const RESERVED_SCHEMAS = ["public", "files", "information_schema"];
 
 interface SchemaOptions extends ClusterAccess {
@@ -103,12 +103,11 @@ export class Schema {
     // Most names spell their path, and need no listing.
     let source = await this.#search(schemas?.slice(0, 1) ?? ["public"], name, undefined, signal);
     const recent = this.#recentListing();
-    if (recent !== undefined) source ??= await this.#search(schemas, name, recent, signal);
-    if (source !== undefined) return source;
-    const listing = await this.#readListing(signal);
     // Any other table of that name takes precedence over one of stored tags.
-    source =
+    const searchIn = async (listing: Listing): Promise<TableSource | undefined> =>
       (await this.#search(schemas, name, listing, signal)) ?? (await this.#searchTags(schemas, name, listing, signal));
+    if (recent !== undefined) source ??= await searchIn(recent);
+    source ??= await searchIn(await this.#readListing(signal));
     if (source !== undefined) return source;
     const shown = schema === undefined ? name : `${schema}.${name}`;
     const hint = /^root\./i.test(shown) ? `To read a path, write FROM ringtide('SELECT * FROM ${shown}').` : undefined;
@@ -140,7 +139,9 @@ export class Schema {
     for (const schema of schemas ?? ["public", ...listing.schemas]) {
       const series = await this.#find({ schema, name: name.slice(0, -TAGS_SUFFIX.length) }, listing, signal);
       const table = series && tagsTable(series);
-      if (series && table) return new TagsSource(this.#options, series, table);
+      if (!series || !table) continue;
+      // The listing may be older than a measurement that has this name.
+      return (await this.#search([schema], name, undefined, signal)) ?? new TagsSource(this.#options, series, table);
     }
     return undefined;
   }
