@@ -88,6 +88,23 @@ test("a table keeps its OID after a new field, and after an endless statement ha
   });
 });
 
+test("the catalog forgets the OIDs of tables that it no longer has", async () => {
+  // These names hash to the same OID, which the second can only get if the first has released it.
+  const oids: unknown[] = [];
+  await tables.session.execute(`CREATE USER oids '${PASSWORD}'`);
+  for (const name of ["t36161", "t45541"]) {
+    await tables.write("oids", `${name} v=1 1`);
+    const privilege = `USER oids PRIVILEGES READ_TIMESERIES ON root.oids.${name}`;
+    await tables.session.execute(`GRANT ${privilege}`);
+    const user = await tables.connect({ user: "oids", password: PASSWORD });
+    oids.push(...(await valuesOf(user, "SELECT oid FROM pg_class WHERE relname = $1", [name])));
+    await tables.session.execute(`REVOKE ${privilege}`);
+  }
+  expect(oids).toEqual([expect.any(String), oids[0]]);
+  const both = "SELECT count(DISTINCT oid) FROM pg_class WHERE relname IN ('t36161', 't45541')";
+  expect(await valuesOf(await tables.connect(), both)).toEqual(["2"]);
+});
+
 test("a user sees only permitted rows and names, and REVOKE hides both", async () => {
   const privilege = "USER postgres PRIVILEGES READ_TIMESERIES ON root.plant.pumps";
   await tables.session.execute(`CREATE USER postgres '${PASSWORD}'`);

@@ -63,7 +63,7 @@ export class CatalogDatabase {
   readonly #postgres: PGlite;
   #user = "reader";
   #changesSinceVacuum = 0;
-  /** The quoted name of the schema or table that has each OID. */
+  /** The quoted name of the current schema or table that has each OID. */
   readonly #names = new Map<number, string>();
   #schemas = new Set<string>();
   /** The statements that created each table, by its quoted name. */
@@ -94,6 +94,8 @@ export class CatalogDatabase {
   async setTables(tables: readonly Table[]): Promise<void> {
     const schemas = new Set(tables.map(({ schema }) => schema).filter((name) => !BUILT_IN_SCHEMAS.includes(name)));
     const own = tables.filter(({ schema }) => schema === "public" || schemas.has(schema));
+    const names = new Set([...Array.from(schemas, quoteName), ...own.map(qualifiedName)]);
+    for (const [oid, name] of this.#names) if (!names.has(name)) this.#names.delete(oid);
     const definitions = new Map(own.map((table) => [qualifiedName(table), this.#definitionOf(table)]));
     const drops: string[] = [];
     const creations: string[] = [];
