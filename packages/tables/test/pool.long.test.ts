@@ -35,3 +35,16 @@ test("unread results get the spare processes before one of them is canceled", as
   expect(await pool.acquire("ann", start, signal)).toBe(first);
   expect(canceled).toEqual([first]);
 });
+
+test("a spare process ends when no statement stalls any more", async () => {
+  const pool = new Pool({ maxProcesses: 1, spareProcesses: 1, idleMs: 60_000, startDelayMs: 0, stalledMs: 0 });
+  onTestFinished(() => pool.close());
+  const { signal } = new AbortController();
+  const first = await pool.acquire("ann", start, signal);
+  const resume = pool.pause(() => undefined);
+  const spare = await pool.acquire("bob", start, signal);
+  resume();
+  pool.release(spare);
+  pool.release(first);
+  expect([pool.has("ann"), pool.has("bob")]).toEqual([true, false]);
+});

@@ -80,9 +80,13 @@ export class Pool {
   release(child: Child): void {
     const member = this.#members.get(child);
     if (member === undefined) return;
-    member.idleTimer = setTimeout(() => this.#remove(child), this.#options.idleMs);
-    this.#members.delete(child);
-    this.#members.set(child, member);
+    // A spare process ends as soon as no stalled statement makes it necessary.
+    if (this.#members.size - this.#stalled.size > this.#options.maxProcesses) this.#remove(child);
+    else {
+      member.idleTimer = setTimeout(() => this.#remove(child), this.#options.idleMs);
+      this.#members.delete(child);
+      this.#members.set(child, member);
+    }
     this.#dispatch();
   }
 
