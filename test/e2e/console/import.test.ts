@@ -138,11 +138,11 @@ describe("with passwords", () => {
     await eventually("the step has ended", async () => !(await stateOf(user, id)).isRunning);
     return stateOf(user, id);
   };
-  const begin = (user: string, sizeBytes: number) =>
-    post(user, "import/begin", { name: "f.csv", sizeBytes, zone: "UTC" });
+  const begin = (user: string, sizeBytes: number, zone = "UTC") =>
+    post(user, "import/begin", { name: "f.csv", sizeBytes, zone });
 
-  async function upload(user: string, text: string): Promise<ImportState> {
-    const { id } = JSON.parse((await begin(user, Buffer.byteLength(text))).text) as ImportState;
+  async function upload(user: string, text: string, zone?: string): Promise<ImportState> {
+    const { id } = JSON.parse((await begin(user, Buffer.byteLength(text), zone)).text) as ImportState;
     await post(user, `import/upload?id=${id}`, text);
     return settled(user, id);
   }
@@ -192,6 +192,14 @@ describe("with passwords", () => {
     const { preview } = await upload("root", "time zone, UTC+0200\nTime,v\n2021-01-01 02:00,1\n");
     expect(preview?.range?.from).toBe(String(Date.UTC(2021, 0, 1)));
   });
+
+  it.each(['"(UTC+01:00) Amsterdam, Berlin"', "Europe/Berlin (UTC+01:00)", "GMT Standard Time"])(
+    "does not take the time zone %s for a fixed offset",
+    async (name) => {
+      const { preview } = await upload("root", `time zone,${name}\nTime,v\n2021-07-01 02:00,1\n`, "Europe/Berlin");
+      expect(preview?.range?.from).toBe(String(Date.UTC(2021, 6, 1)));
+    },
+  );
 
   it("takes the paths and types of an export", async () => {
     const { id } = await upload("root", "Time,root.export.d.day(DATE)\n5,2021-02-03\n");

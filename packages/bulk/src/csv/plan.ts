@@ -152,11 +152,17 @@ function timeHeading({ titles, unitRows, time }: Layout): string {
   return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
 }
 
-/** Returns the zone in a line above the header, such as `time zone, UTC+0000`. */
+const ZONE_LABEL = /^\W*(?:time.?zone|zeitzone)\b[\s"',;:=]*/i;
+
+/**
+ * Returns the zone in a line above the header, such as `time zone, UTC+0000`. The zone must be all that follows the
+ * label: `(UTC+01:00) Amsterdam` and `GMT Standard Time` are names of zones with daylight saving time.
+ */
 function zoneInPreamble({ preamble }: Layout, say: (what: string) => void): string | undefined {
-  const stated = preamble.find(({ text }) => /^\W*(?:time.?zone|zeitzone)\b/i.test(text));
-  const zone = zoneInHeader(stated?.text ?? "")?.zone;
-  if (stated === undefined || zone === undefined) return undefined;
+  const stated = preamble.find(({ text }) => ZONE_LABEL.test(text));
+  const [value = ""] = stated?.text.replace(ZONE_LABEL, "").match(/^.*[^\s"',;]/) ?? [];
+  const { text, zone } = zoneInHeader(value) ?? {};
+  if (stated === undefined || text !== value || zone === undefined) return undefined;
   say(
     `dates are read in the time zone of line ${stated.line}: ${shown(stated.text)}. If that is wrong, ${REDO} --zone`,
   );
