@@ -98,6 +98,17 @@ describe("a workbook", () => {
       { t: [`${T0}='1.234'`, `${T1}='2.345'`] },
     ],
     [
+      "with such a number among texts with decimal commas",
+      [
+        ["Time", "v(DOUBLE)"],
+        [D0, 1.234],
+        [D1, "1,5"],
+        [new Date("2026-03-15T00:00Z"), "2,5"],
+      ],
+      "",
+      { v: [`${T0}=1.234`, `${T1}=1.5`, "2026-03-15T00:00=2.5"] },
+    ],
+    [
       "with numbers among texts",
       [
         ["Time", "v"],

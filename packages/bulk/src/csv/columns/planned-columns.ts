@@ -132,7 +132,7 @@ export class ValueSurvey {
           `${values.twofold.comma ?? values.twofold.point} in column ${shown(name)} could have a decimal or a thousands separator: pass --decimal point or --decimal comma`,
         );
       const hasNullWord = this.#titles.isExported && !values.hasBareTexts;
-      const form = { decimal, hasNullWord, isPadded: isPadded && at > 0, unit: values.unit };
+      const form = { decimal, hasNullWord, isPadded: isPadded && at > 0, isSheet: options.isSheet, unit: values.unit };
       const [header, nextHeader] = [i, i + 1].map((index) => this.#titles.columns[index]?.name ?? "");
       const columnUnit = UNIT_COLUMN.test(nextHeader ?? "") ? row[i + 1]?.values.onlyWord : undefined;
       // With --measurement-column, the value column takes its name from the rows.

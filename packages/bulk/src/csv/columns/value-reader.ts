@@ -2,7 +2,7 @@ import { parseInt64 } from "@ringtide/sql";
 import { blobBytes, parseDate, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { type DecimalSign, Refusal, shown } from "../options.ts";
 import type { TimeReader } from "../times/time-reader.ts";
-import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
+import { isMissing, LIKE_THOUSANDS, plainNumber, shortDecimal } from "./numbers.ts";
 
 /** Parses a field. Returns null if the row has no value in this column. */
 export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
@@ -14,6 +14,8 @@ export interface ValueForm {
   readonly hasNullWord: boolean;
   /** A space follows each separator and is not part of the text. */
   readonly isPadded: boolean;
+  /** The file is a sheet of a workbook, whose unquoted numbers have no thousands separators. */
+  readonly isSheet?: boolean | undefined;
   /** The unit that follows each number. */
   readonly unit?: string | undefined;
   /** Match the words of --null: `isNullText` in a text column, `isNull` in any other. */
@@ -30,7 +32,7 @@ const BOOLEANS = new Map([
 const FLOAT_DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeReader): ValueReader {
-  const { decimal, hasNullWord, isPadded, unit, isNull, isNullText } = form;
+  const { decimal, hasNullWord, isPadded, isSheet, unit, isNull, isNullText } = form;
   if (type === "TEXT" || type === "STRING")
     return (field, isQuoted) => {
       if (isNullText?.(field.trim()) === true) return null;
@@ -42,14 +44,16 @@ export function valueReader(type: SeriesTypeName, form: ValueForm, times: TimeRe
     decimal === undefined
       ? eitherReader(readerOf(type, "point", times), readerOf(type, "comma", times))
       : readerOf(type, decimal, times);
-  const readField = (field: string) => {
+  const readExact = readerOf(type, "point", times);
+  const readField: ValueReader = (field, isQuoted) => {
     const text = field.trim();
     if (isMissing(text) || isNull?.(text) === true) return null;
     const number = unit !== undefined && text.endsWith(unit) ? text.slice(0, -unit.length).trimEnd() : text;
-    return read(number) ?? new Refusal(`${shown(text)} is not a valid ${type}`);
+    const isExact = isSheet === true && !isQuoted && LIKE_THOUSANDS.test(field);
+    return (isExact ? readExact : read)(number) ?? new Refusal(`${shown(text)} is not a valid ${type}`);
   };
   const isPlain = type === "DOUBLE" && decimal === "point" && isNull === undefined;
-  return isPlain ? (field) => shortDecimal(field) ?? readField(field) : readField;
+  return isPlain ? (field, isQuoted) => shortDecimal(field) ?? readField(field, isQuoted) : readField;
 }
 
 type TextReader = (text: string) => Value | Refusal | undefined;
