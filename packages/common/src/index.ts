@@ -12,6 +12,7 @@ export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
 export { requireExactCopy } from "./exact-copy.ts";
 export { FEATURES, type Feature, supports, upgradeRequired } from "./features.ts";
+export { isForbiddenOnWindows } from "./file-names.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { listed } from "./listed.ts";
 export { markdownTable } from "./markdown-table.ts";

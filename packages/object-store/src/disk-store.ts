@@ -1,11 +1,12 @@
-import { type Disk, hasCode, makeDirectory, type Random, RingtideError, randomId } from "@ringtide/common";
+import { type Disk, hasCode, makeDirectory, parentOf, type Random, RingtideError, randomId } from "@ringtide/common";
+import { fileUrlOf, NO_HARD_LINKS } from "@ringtide/common/node";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
 /** This directory exists at the top of a file system, and only root can read it. */
 const OF_FILE_SYSTEM = "lost+found";
-/** The errors that link() returns for a newly created file if the file system has no hard links. */
-const NO_HARD_LINKS: readonly unknown[] = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
+/** For a file that this process has just created, EPERM cannot mean that it belongs to another user. */
+const LINK_UNSUPPORTED = ["EPERM", ...NO_HARD_LINKS];
 
 /** Stores objects as files under a directory. */
 export class DiskStore implements BrowsableStore {
@@ -16,7 +17,7 @@ export class DiskStore implements BrowsableStore {
 
   /** `directory` is an absolute path. The first write creates it. */
   constructor(directory: string, { disk, random }: { readonly disk: Disk; readonly random: Random }) {
-    this.url = `file://${encodeURI(directory)}`;
+    this.url = fileUrlOf(directory);
     this.#directory = directory;
     this.#disk = disk;
     this.#random = random;
@@ -46,23 +47,23 @@ export class DiskStore implements BrowsableStore {
       await this.#disk.link(part, path);
     } catch (error) {
       if (hasCode(error, "DISK_EXISTS")) return false;
-      if (!hasCode(error, "DISK_DENIED", "DISK_IO") || !NO_HARD_LINKS.includes(error.details["errno"])) throw error;
+      if (!hasCode(error, "DISK_DENIED", "DISK_IO") || !LINK_UNSUPPORTED.includes(error.details["errno"])) throw error;
       throw new RingtideError(
         "UNSUPPORTED",
-        `${this.url} is on a file system without hard links, such as exFAT, FAT or a mounted bucket (${error.details["errno"]}). Without them, two writers could overwrite each other's files: use a file system such as ext4, XFS or NFS, or s3://`,
+        `${this.url} is on a file system without hard links, such as exFAT, FAT or a mounted bucket (${error.details["errno"]}). Without them, two writers could overwrite each other's files: use a file system such as ext4, XFS, NTFS or NFS, or s3://`,
         { cause: error },
       );
     } finally {
       await this.#disk.unlink(part);
     }
-    await this.#disk.syncDir(folderOf(path));
+    await this.#disk.syncDir(parentOf(path));
     return true;
   }
 
   async put(name: string, content: Content, signal?: AbortSignal): Promise<void> {
     const path = this.#pathOf(name);
     await this.#disk.rename(await this.#write(path, content, signal), path);
-    await this.#disk.syncDir(folderOf(path));
+    await this.#disk.syncDir(parentOf(path));
   }
 
   async *list(folder: string): AsyncGenerator<StoredObject> {
@@ -102,7 +103,7 @@ export class DiskStore implements BrowsableStore {
 
   /** Writes a temporary file next to `path`, and returns its path. */
   async #write(path: string, content: Content, signal?: AbortSignal): Promise<string> {
-    await makeDirectory(this.#disk, folderOf(path));
+    await makeDirectory(this.#disk, parentOf(path));
     const part = `${path}.${randomId(this.#random).toString(36)}.part`;
     const file = await this.#disk.open(part, "create");
     try {
@@ -119,8 +120,4 @@ export class DiskStore implements BrowsableStore {
       throw error;
     }
   }
-}
-
-function folderOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/"));
 }

@@ -1,6 +1,5 @@
-import { isAbsolute, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { type Clock, type Disk, type Random, RingtideError } from "@ringtide/common";
+import { absolutePath, pathOfFileUrl } from "@ringtide/common/node";
 import type { BrowsableStore } from "./api.ts";
 import { DiskStore } from "./disk-store.ts";
 import type { Environment } from "./environment.ts";
@@ -22,7 +21,7 @@ interface StorePorts {
 
 /** Opens a path, file:///path, s3://bucket/path or hdfs://host/path. Sends no request yet. */
 export async function openStore(place: string, ports: StorePorts): Promise<BrowsableStore> {
-  if (!/^[a-z][a-z\d+.-]*:\/\//i.test(place)) return new DiskStore(resolve(place), ports);
+  if (!/^[a-z][a-z\d+.-]*:\/\//i.test(place)) return new DiskStore(absolutePath(place), ports);
   if (!URL.canParse(place)) throw refused(place, "is not a valid URL");
   const { environment } = ports;
   const url = new URL(place);
@@ -44,8 +43,8 @@ export async function openStore(place: string, ports: StorePorts): Promise<Brows
   }
   if (url.protocol !== "file:")
     throw refused(place, "has an unsupported scheme: use file:///path, s3://bucket/path or hdfs://host/path");
-  if (url.host !== "" || !isAbsolute(url.pathname)) throw refused(place, "must not contain a host: use file:///path");
-  return new DiskStore(fileURLToPath(url).replace(/(?<=.)\/+$/, ""), ports);
+  if (url.host !== "") throw refused(place, "must not contain a host: use file:///path");
+  return new DiskStore(pathOfFileUrl(url.href), ports);
 }
 
 function refused(place: string, why: string): RingtideError {

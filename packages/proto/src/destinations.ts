@@ -4,8 +4,13 @@ const SCHEMES = ["file:", "s3:", "hdfs:"];
 /** The meta group rejects longer strings. */
 const MAX_LENGTH = 2000;
 
-/** Resolves a bare `/path` against the default store, such as `file://`, and `hdfs:///path` if that is HDFS. */
+/**
+ * Resolves a bare `/path` against the default store, such as `file://`, and `hdfs:///path` if that is HDFS. `C:\path` is
+ * accepted on every platform, because the SyncTool may run on another machine.
+ */
 export function withStore(place: string, defaultStore: string): string {
+  if (/^[a-z]:[/\\]/i.test(place))
+    return withStore(`/${place.charAt(0).toUpperCase()}${place.slice(1).replaceAll("\\", "/")}`, "file://");
   if (place.startsWith("/")) return `${defaultStore}${place.split("/").map(encodeURIComponent).join("/")}`;
   return defaultStore.startsWith("hdfs:") ? place.replace(/^hdfs:\/\/(?=\/)/, () => defaultStore) : place;
 }

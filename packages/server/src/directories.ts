@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, readFileSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname } from "node:path";
 import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
-import { checkWritable, isOtherDataDirectory } from "@ringtide/common/node";
+import { absolutePath, checkWritable, isOtherDataDirectory, requireLocalDirectory } from "@ringtide/common/node";
 
 interface Recorded {
   readonly hasCluster: boolean;
@@ -30,7 +30,9 @@ export function hasCluster(dataDirectory: string): boolean {
 
 /** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
 export async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
-  const [first = "", ...others] = dataDirs.map((directory) => resolve(home, directory));
+  const [first = "", ...others] = dataDirs.map((directory) => absolutePath(directory, home));
+  for (const directory of [first, ...others]) requireLocalDirectory(directory, "data_dirs");
+  if (logDir !== "") requireLocalDirectory(absolutePath(logDir, home), "log_dir");
   const recorded = recordedIn(first);
   const marked = others.filter(isOtherDataDirectory);
   // An empty mount point is usually not writable. The cluster reports that its disk is not mounted, which is the cause.
@@ -44,7 +46,7 @@ export async function checkDirectories(home: string, { dataDirs, logDir }: Confi
   if (!isFirstMissing) for (const directory of added) requireDirectoryOrNothing(directory);
   for (const [key, directories] of Object.entries(used)) {
     try {
-      for (const directory of directories) await checkWritable(resolve(home, directory));
+      for (const directory of directories) await checkWritable(absolutePath(directory, home));
     } catch (error) {
       const { code, message } = asRingtideError(error);
       throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });

@@ -1,7 +1,6 @@
-import { resolve } from "node:path";
 import { ClusterNode, type ClusterOptions, type RunningCluster } from "@ringtide/cluster";
 import { bindHostOf, memoryShares, RingtideError } from "@ringtide/common";
-import { zstdCompression } from "@ringtide/common/node";
+import { absolutePath, zstdCompression } from "@ringtide/common/node";
 import { influxqlTranslator } from "@ringtide/influxql";
 import { FragmentMemory } from "@ringtide/query";
 import { NodeReceivers, SessionService, type SessionServiceOptions } from "@ringtide/session";
@@ -42,7 +41,7 @@ export class Node {
     const scans = measuredScans(options.scans, options.ports.metrics);
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
-    const dataDirectory = resolve(options.home, config.dataDirs[0] ?? "data");
+    const dataDirectory = absolutePath(config.dataDirs[0] ?? "data", options.home);
     const endpoints = new Endpoints(options, { net: ports.net, compression, readiness, metrics, dataDirectory });
     const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
@@ -139,7 +138,10 @@ function openSessions(
     compute: parsing,
     logger: ports.logger,
     disk: ports.disk,
-    schemaExportDirectory: resolve(home, config.schemaExportDir || `${config.dataDirs[0] ?? "data"}/schema-exports`),
+    schemaExportDirectory: absolutePath(
+      config.schemaExportDir || `${config.dataDirs[0] ?? "data"}/schema-exports`,
+      home,
+    ),
     precision: cluster.record.precision,
     defaultZone: config.timeZone,
     defaultConsistency: config.consistencyLevel,

@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import {
   type ClusterLimits,
   type ClusterOptions,
@@ -8,6 +7,7 @@ import {
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
 import { agreementKeys, bindHostOf, foundingConfig, HELD_VERSIONS, memoryShares } from "@ringtide/common";
+import { absolutePath } from "@ringtide/common/node";
 import { compileTagTest, type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -114,11 +114,11 @@ function directoryOptions(
   { dataDirs, logDir }: Config,
   home: string,
 ): Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories" | "logDirectory"> {
-  const dataDirectory = resolve(home, dataDirs[0] ?? "data");
+  const dataDirectory = absolutePath(dataDirs[0] ?? "data", home);
   return {
     dataDirectory,
-    otherDataDirectories: dataDirs.slice(1).map((directory) => resolve(home, directory)),
-    logDirectory: logDir === "" ? `${dataDirectory}/log` : resolve(home, logDir),
+    otherDataDirectories: dataDirs.slice(1).map((directory) => absolutePath(directory, home)),
+    logDirectory: logDir === "" ? `${dataDirectory}/log` : absolutePath(logDir, home),
   };
 }
 

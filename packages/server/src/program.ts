@@ -16,6 +16,7 @@ import {
   type Timer,
 } from "@ringtide/common";
 import {
+  absolutePath,
   asDiskError,
   createCompute,
   createDisk,
@@ -93,7 +94,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   reload.follow(({ logLevel }) => logger.setLevel(logLevel));
   logger.info("memory budget", { bytes: config.memoryBudgetBytes });
   limitGarbage(config.memoryBudgetBytes);
-  const dataDirectory = resolve(args.home, config.dataDirs[0] ?? "data");
+  const dataDirectory = absolutePath(config.dataDirs[0] ?? "data", args.home);
   const firstFormation = !hasCluster(dataDirectory);
   const metrics = createMetrics();
   const stop = new AbortController();

@@ -1,7 +1,7 @@
 import { constants, copyFile } from "node:fs/promises";
-import { basename, dirname, relative, resolve } from "node:path";
+import { basename, dirname, relative } from "node:path";
 import { type Disk, makeDirectory } from "@ringtide/common";
-import { asDiskError } from "@ringtide/common/node";
+import { absolutePath, asDiskError } from "@ringtide/common/node";
 
 /** The actions of IoTDB's load script for a file that has been processed. */
 export const ACTIONS = ["none", "mv", "cp", "delete"] as const;
@@ -12,7 +12,7 @@ const ENDINGS = [".mods", ".mods2", ".resource", ""];
 
 /** Returns a file's path relative to its source directory. Base names alone may collide. */
 export function shortName(path: string, sources: readonly string[]): string {
-  const source = sources.map((one) => resolve(one)).find((one) => path.startsWith(`${one}/`));
+  const source = sources.map((one) => absolutePath(one)).find((one) => path.startsWith(`${one}/`));
   return source === undefined ? basename(path) : relative(source, path);
 }
 

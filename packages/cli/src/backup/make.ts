@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
 import { bytesText, counted, durationText, nullLogger, RingtideError, upgradeRequired } from "@ringtide/common";
 import {
@@ -10,6 +9,7 @@ import {
   explainRefusal,
   NODE_FLAGS,
   nodesToAsk,
+  pathOfFileUrl,
   readCredentials,
   readTls,
   TLS_FLAGS,
@@ -72,7 +72,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
   const { url } = options.store;
   // Without encryption, only file permissions protect the backup from other users of the machine.
   if (options.key === undefined) process.umask(process.umask(OTHERS) | OTHERS);
-  if (url.startsWith("file:")) refuseDataDirectory(fileURLToPath(url));
+  if (url.startsWith("file:")) refuseDataDirectory(pathOfFileUrl(url));
   const beganMs = performance.now();
   const { backup, sent } = await makeBackup({
     ...{ ...options, ...credentials, addresses: nodesToAsk(flags), bytesPerSecond: flags.bytesPerSecond },
@@ -84,7 +84,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
       ...(tls && { tls }),
     }),
     progress: byteProgress(),
-    freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, fileURLToPath(url)) : undefined,
+    freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, pathOfFileUrl(url)) : undefined,
   }).catch((error: unknown) => {
     throw explainFailure(error, credentials);
   });

@@ -1,8 +1,7 @@
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import { type Disk, RingtideError } from "@ringtide/common";
 import type { CollectorConfig } from "@ringtide/common/node";
-import { isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/common/node";
+import { absolutePath, isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/common/node";
 import { linkAll, linksIn, type NodeDirectories } from "@ringtide/export";
 import { readState } from "../local-cluster/state.ts";
 
@@ -17,20 +16,20 @@ export interface CollectorDirectories {
 /** Resolves the data directories of the nodes, and the directories for the collector's hard links. */
 export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, home: string): CollectorDirectories {
   const all = dataDirs.flatMap((given) => {
-    const directory = resolve(home, given);
+    const directory = absolutePath(given, home);
     if (!existsSync(directory))
       throw new RingtideError(
         "DISK_NOT_FOUND",
         `${directory} does not exist: data_dirs must list the data directories of the nodes on this machine`,
       );
-    return readState(directory)?.nodes.map(({ dataDirectory }) => dataDirectory) ?? [directory];
+    return readState(directory)?.nodes.map(({ dataDirectory }) => absolutePath(dataDirectory)) ?? [directory];
   });
   const skipped = all.filter(isOtherDataDirectory);
   const datas = Array.from(new Set(all).difference(new Set(skipped))).sort();
   if (datas.length === 0) for (const directory of skipped) requireFirstDataDirectory(directory, "data_dirs");
   const nodes = datas.map((data, i) => ({
     data,
-    links: collectorDatadir === "" ? linksIn(data) : resolve(home, collectorDatadir, `links-${i + 1}`),
+    links: collectorDatadir === "" ? linksIn(data) : absolutePath(`${collectorDatadir}/links-${i + 1}`, home),
   }));
   return { nodes, skipped, locks: datas.map((data) => `${data}/export/lock`) };
 }

@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, rmSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { bytesText, counted, RingtideError, shellQuoted } from "@ringtide/common";
-import { asDiskError, explainRefusal, readCredentials } from "@ringtide/common/node";
+import { absolutePath, asDiskError, explainRefusal, pathOfFileUrl, readCredentials } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
 import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
 import { destinationUrl, requireArchives, withStore } from "@ringtide/proto";
@@ -24,11 +24,11 @@ const urlOf = (directory: string): string => destinationUrl(withStore(directory,
 /** Creates the directory, and returns its real path, by which the cluster recognizes a later run. */
 function createDirectory(given: string): string {
   // Rejects a name that no task can have, before anything is created.
-  urlOf(resolve(given));
+  pathOfFileUrl(urlOf(absolutePath(given)));
   if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false)
     throw new RingtideError("DISK_EXISTS", `${given} is a file: specify a directory`);
   mkdirSync(given, { recursive: true });
-  return realpathSync(given);
+  return absolutePath(realpathSync(given));
 }
 
 async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult> {
@@ -37,7 +37,7 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult>
   if (flags.archive) requireArchives(report);
   const directories = await localDirectories(cluster, report);
   const directory = createDirectory(flags.directory);
-  const workDirectory = join(directory, OWN_DIRECTORY, "work");
+  const workDirectory = `${directory}/${OWN_DIRECTORY}/work`;
   takeLock(
     join(directory, OWN_DIRECTORY, "lock"),
     `is already exporting to ${directory}`,

@@ -3,7 +3,7 @@ import { expiredRowsNote } from "@ringtide/bulk";
 import { dispose, Load, loadProperties, type Outcome, type Place, resumeLoad, shortName } from "@ringtide/bulk/load";
 import type { Session } from "@ringtide/client";
 import { bytesText, counted, type Disk } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
+import { createDisk, withForwardSlashes } from "@ringtide/common/node";
 import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
 import { abortOnInterrupt, byteProgress, runProgram, say, withSession } from "@ringtide/program";
 import { type Flags, parseFlags } from "./flags.ts";
@@ -72,7 +72,7 @@ async function disposeAll(disk: Disk, flags: Flags, loaded: Loaded, signal: Abor
     signal.throwIfAborted();
     const [action, directory] = outcomes[i] === "loaded" ? [onSuccess, successDir] : [onFail, failDir];
     if (action === "none" || (outcomes[i] === "loaded" && (i > staysFrom || i >= keptFrom))) continue;
-    const target = join(directory, shortName(path, sourcesOf(flags)));
+    const target = withForwardSlashes(join(directory, shortName(path, sourcesOf(flags))));
     const done = action === "delete" ? "deleted" : `${action === "mv" ? "moved" : "copied"} to ${directory}`;
     if (await dispose(disk, path, action, target)) counts.set(done, (counts.get(done) ?? 0) + 1);
     else {

@@ -7,6 +7,7 @@ import { PartWriter } from "@ringtide/bulk/restore";
 import { operate, type Session } from "@ringtide/client";
 import { type Address, counted, hasCode, RingtideError, splitPath, uncopiedDefaultText } from "@ringtide/common";
 import {
+  absolutePath,
   askInTurn,
   CREDENTIAL_FLAGS,
   explainRefusal,
@@ -83,7 +84,7 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
   signal.addEventListener("abort", () => void session.close());
   let workDirectory: string | undefined;
   try {
-    workDirectory = await mkdtemp(join(flags.workDir, "ringtide-restore-"));
+    workDirectory = absolutePath(await mkdtemp(join(flags.workDir, "ringtide-restore-")));
     const reading = { repository, backup, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
     const { parts, defaults, notes } = planRestore({ path, as }, backup);
     for (const note of notes) say(note);

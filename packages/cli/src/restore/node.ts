@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
 import {
   bytesText,
@@ -10,7 +9,7 @@ import {
   parseFlags,
   shellQuoted,
 } from "@ringtide/common";
-import { createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
+import { absolutePath, createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
 import { byteProgress, print, say } from "@ringtide/program";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 
@@ -53,10 +52,10 @@ function parse(words: readonly string[]) {
 
 /** Resolves the data and log directories of a node with this configuration. */
 export function placeOf({ dataDirs: [data = "data", ...others], logDir }: Config, home: string) {
-  const dataDirectory = resolve(home, data);
+  const dataDirectory = absolutePath(data, home);
   const ports = { ...MACHINE, openKv: openLevelKv, logger: nullLogger, metrics: createMetrics() };
-  const otherDataDirectories = others.map((other) => resolve(home, other));
-  const logDirectory = logDir === "" ? `${dataDirectory}/log` : resolve(home, logDir);
+  const otherDataDirectories = others.map((other) => absolutePath(other, home));
+  const logDirectory = logDir === "" ? `${dataDirectory}/log` : absolutePath(logDir, home);
   return { ports, dataDirectory, otherDataDirectories, logDirectory };
 }
 

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
 import { hasCode, printable, RingtideError } from "@ringtide/common";
 import {
+  absolutePath,
   asDiskError,
   createDisk,
   holdingClock,
@@ -26,7 +26,7 @@ const ExitCode = { done: 0, forPeople: 1, later: 2 } as const;
 
 function settingsOf({ home, config, once, fromStart }: ReturnType<typeof readArguments>): SenderSettings {
   const { serverIp, serverPort } = config;
-  const dataDirectory = resolve(home, config.dataDirs[0] ?? "data");
+  const dataDirectory = absolutePath(config.dataDirs[0] ?? "data", home);
   if (!existsSync(dataDirectory))
     throw new RingtideError(
       "DISK_NOT_FOUND",

@@ -7,7 +7,7 @@ import type { SharedFile } from "../ports/index.ts";
 import { systemClock } from "./clock.ts";
 import { createDisk } from "./disk.ts";
 import { diskError } from "./disk-errors.ts";
-import { lowerThreadPriority } from "./thread-priority.ts";
+import { lowerThreadPriority } from "./platform/thread-priority.ts";
 
 export interface WorkerRequest {
   readonly module: string;

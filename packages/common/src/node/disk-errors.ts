@@ -3,6 +3,8 @@ import { statfs } from "node:fs/promises";
 import { userInfo } from "node:os";
 import { promisify } from "node:util";
 import { asRingtideError, type ErrorCode, RingtideError } from "../errors.ts";
+import { hasTwoBlockSizes, mayBeInUse } from "./platform/files.ts";
+import { PLATFORM, type Platform } from "./platform/platform.ts";
 
 const CODES: Readonly<Record<string, ErrorCode>> = {
   ENOENT: "DISK_NOT_FOUND",
@@ -15,13 +17,21 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   EROFS: "DISK_DENIED",
 };
 
+/** The errors of link() that only a file system without hard links returns. EISDIR is that of Windows on FAT. */
+export const NO_HARD_LINKS: readonly unknown[] = ["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EISDIR"];
+
 /** Converts a failed file operation's error to a `Disk` error, such as `open of /data/x failed: ENOENT`. */
-export function diskError(operation: string, path: string, error: unknown): RingtideError {
+export function diskError(
+  operation: string,
+  path: string,
+  error: unknown,
+  platform: Platform = PLATFORM,
+): RingtideError {
   if (error instanceof RingtideError) return error;
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return asRingtideError(error);
   return new RingtideError(
     CODES[error.code] ?? "DISK_IO",
-    `${operation} of ${path} failed: ${reasonOf(operation, error.code)}`,
+    `${operation} of ${path} failed: ${reasonOf(operation, error.code, platform)}`,
     {
       details: { operation, path, errno: error.code },
       cause: error,
@@ -30,9 +40,13 @@ export function diskError(operation: string, path: string, error: unknown): Ring
 }
 
 /** Returns the errno name, with an explanation if users can act on it. */
-function reasonOf(operation: string, errno: string): string {
-  if (operation === "link" && /^(?:ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(errno))
+function reasonOf(operation: string, errno: string, platform: Platform): string {
+  if (operation === "link" && NO_HARD_LINKS.includes(errno))
     return `the file system does not support hard links (${errno})`;
+  if (mayBeInUse(errno, platform)) {
+    const denied = errno === "EPERM" ? `${processUser()} has no permission, or ` : "";
+    return `${denied}another program has the file open, such as a virus scanner or a backup tool (${errno})`;
+  }
   // Linux gives the same error for both causes.
   if (operation === "link" && errno === "EPERM")
     return `the file system does not support hard links (as with exFAT or FAT), or ${processUser()} does not own the file (EPERM)`;
@@ -45,7 +59,7 @@ function reasonOf(operation: string, errno: string): string {
 function processUser(): string {
   try {
     const { username, uid } = userInfo();
-    return `user ${username} (uid ${uid})`;
+    return uid < 0 ? `user ${username}` : `user ${username} (uid ${uid})`;
   } catch {
     return `uid ${process.getuid?.()}`; // many containers have no name for the user
   }
@@ -92,9 +106,9 @@ export async function spaceFrom(path: string, counts: FileSystemCounts) {
   return { freeBytes: counts.bavail * blockBytes, totalBytes: counts.blocks * blockBytes };
 }
 
-/** Gets the block size from the `stat` tool, if it is installed. Only Linux distinguishes the two sizes. */
+/** Gets the block size from the `stat` tool, if it is installed. */
 async function askBlockBytes(path: string): Promise<number | undefined> {
-  if (process.platform !== "linux") return undefined;
+  if (!hasTwoBlockSizes()) return undefined;
   try {
     const { stdout } = await promisify(execFile)("stat", ["-f", "-c", "%S", path], { timeout: ASK_MS });
     return Number(stdout) || undefined;

@@ -13,9 +13,19 @@ import {
   unlink,
 } from "node:fs/promises";
 import { dirname } from "node:path";
-import { asRingtideError, RingtideError } from "../errors.ts";
+import { asRingtideError, hasCode, RingtideError } from "../errors.ts";
 import type { Disk, DiskFile, DiskStat, OpenMode } from "../ports/index.ts";
+import { printable } from "../printable.ts";
+import { msText } from "../time.ts";
 import { diskError, guarded, hasErrno, spaceOf } from "./disk-errors.ts";
+import {
+  directorySyncFlags,
+  type FileRetries,
+  hasDurableWrites,
+  retryWhileInUse,
+  syncNeedsWriteAccess,
+} from "./platform/files.ts";
+import { PLATFORM, type Platform } from "./platform/platform.ts";
 
 /**
  * Called when an fdatasync or fsync is passed to the kernel. The returned function is called once, when the sync has
@@ -28,20 +38,26 @@ class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
   readonly #path: string;
   readonly #observer: FsyncObserver | undefined;
+  readonly #platform: Platform;
   /** A second handle, opened with O_DSYNC: writes through it are durable when they return. */
   #durable: Promise<FileHandle> | undefined;
   /** The O_DSYNC handle, once it is open. */
   #durableFile: FileHandle | undefined;
+  /** Without O_DSYNC: resolves when the last durable write has ended. Each write has a waiting caller. */
+  #durableQueue: Promise<void> | undefined;
+  /** True if a plain write has begun or ended since the last sync began. */
+  #hasUnsyncedWrites = false;
   /** Writes in flight. The descriptors must stay open meanwhile, or a write could go to another file. */
   #writes = 0;
   #onWritten: (() => void) | undefined;
   #syncFailure: RingtideError | undefined;
   #closed = false;
 
-  constructor(handle: FileHandle, path: string, observer: FsyncObserver | undefined) {
+  constructor(handle: FileHandle, path: string, observer: FsyncObserver | undefined, platform: Platform) {
     this.#handle = handle;
     this.#path = path;
     this.#observer = observer;
+    this.#platform = platform;
   }
 
   get descriptor(): number {
@@ -54,6 +70,10 @@ class NodeFile implements DiskFile {
    */
   #checkUsable(operation: string): void {
     if (this.#closed) throw new RingtideError("INTERNAL", `${operation} of ${this.#path} after close`);
+    this.#checkSyncs(operation);
+  }
+
+  #checkSyncs(operation: string): void {
     if (this.#syncFailure !== undefined)
       throw new RingtideError("DISK_IO", `${operation} of ${this.#path} refused: an earlier datasync of it failed`, {
         details: { operation, path: this.#path },
@@ -76,6 +96,12 @@ class NodeFile implements DiskFile {
 
   async write(parts: readonly Uint8Array[], position: number): Promise<void> {
     this.#checkUsable("write");
+    this.#hasUnsyncedWrites = true;
+    await this.#write(parts, position);
+    this.#hasUnsyncedWrites = true;
+  }
+
+  async #write(parts: readonly Uint8Array[], position: number): Promise<void> {
     const error = await new Promise<Error | undefined>((done) => this.#writeTo(this.#handle, parts, position, done));
     if (error !== undefined) throw diskError("write", this.#path, error);
   }
@@ -90,19 +116,31 @@ class NodeFile implements DiskFile {
 
   async datasync(): Promise<void> {
     this.#checkUsable("datasync");
+    const failure = await this.#sync();
+    if (failure === undefined) return;
+    this.#syncFailure = failure;
+    throw failure;
+  }
+
+  /** Returns the error if the sync fails. */
+  async #sync(): Promise<RingtideError | undefined> {
     const ended = this.#observer?.(this.#path);
+    const hadUnsyncedWrites = this.#hasUnsyncedWrites;
+    this.#hasUnsyncedWrites = false;
+    let failure: RingtideError | undefined;
     try {
       await this.#handle.datasync();
     } catch (error) {
-      this.#syncFailure = diskError("datasync", this.#path, error);
-      ended?.(this.#syncFailure);
-      throw this.#syncFailure;
+      failure = diskError("datasync", this.#path, error);
+      this.#hasUnsyncedWrites ||= hadUnsyncedWrites;
     }
-    ended?.();
+    ended?.(failure);
+    return failure;
   }
 
   /** Every log commit calls this, so it uses Node's callback API, which is cheaper than the promise API. */
   writeDurably(parts: readonly Uint8Array[], position: number): Promise<void> {
+    if (!hasDurableWrites(this.#platform)) return this.#enqueueDurable(parts, position);
     return new Promise((resolve, reject) => {
       this.#checkUsable("write");
       const write = (file: FileHandle) => {
@@ -129,6 +167,25 @@ class NodeFile implements DiskFile {
     });
   }
 
+  /** Runs one write at a time, because a failed sync may drop the pages of another write, whose sync then succeeds. */
+  async #enqueueDurable(parts: readonly Uint8Array[], position: number): Promise<void> {
+    this.#checkUsable("write");
+    const run = () => this.#writeAndSync(parts, position);
+    const written = this.#durableQueue?.then(run) ?? run();
+    this.#durableQueue = written.catch(() => undefined);
+    await written;
+  }
+
+  async #writeAndSync(parts: readonly Uint8Array[], position: number): Promise<void> {
+    this.#checkSyncs("write");
+    await this.#write(parts, position);
+    const failure = await this.#sync();
+    if (failure === undefined) return;
+    // A retry after DISK_FULL rewrites these bytes, but not those of a plain write that the failed sync also covered.
+    if (failure.code !== "DISK_FULL" || this.#hasUnsyncedWrites) this.#syncFailure = failure;
+    throw failure;
+  }
+
   async truncate(sizeBytes: number): Promise<void> {
     this.#checkUsable("truncate");
     await guarded("truncate", this.#path, () => this.#handle.truncate(sizeBytes));
@@ -144,6 +201,7 @@ class NodeFile implements DiskFile {
     this.#closed = true;
     await guarded("close", this.#path, async () => {
       await this.#durable?.catch(() => undefined);
+      await this.#durableQueue;
       if (this.#writes > 0) await new Promise<void>((resolve) => (this.#onWritten = resolve));
       await this.#handle.close();
       await this.#durableFile?.close();
@@ -179,6 +237,22 @@ function withoutFirst(parts: readonly Uint8Array[], count: number): Uint8Array[]
 
 export interface DiskOptions {
   readonly fsyncObserver?: FsyncObserver;
+  /** Called when an operation has succeeded after another program held its file. The default prints to stderr. */
+  readonly onRetried?: (retried: RetriedOperation) => void;
+  /** How long an operation is retried while another program holds its file. */
+  readonly retryLimitMs?: number;
+  readonly platform?: Platform;
+}
+
+export interface RetriedOperation extends FileRetries {
+  readonly operation: string;
+  readonly path: string;
+}
+
+function printRetried({ operation, path, waitedMs }: RetriedOperation): void {
+  process.stderr.write(
+    `${operation} of ${printable(path)} waited ${msText(waitedMs)}: another program had the file open\n`,
+  );
 }
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -189,15 +263,31 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
 
 /** The machine's file system. */
 export function createDisk(options: DiskOptions = {}): Disk {
-  return new NodeDisk(options.fsyncObserver);
+  return new NodeDisk(options);
 }
 
 class NodeDisk implements Disk {
   readonly #observer: FsyncObserver | undefined;
+  readonly #onRetried: (retried: RetriedOperation) => void;
+  readonly #retryLimitMs: number | undefined;
+  readonly #platform: Platform;
   #replacements = 0;
 
-  constructor(observer: FsyncObserver | undefined) {
-    this.#observer = observer;
+  constructor({ fsyncObserver, onRetried = printRetried, retryLimitMs, platform = PLATFORM }: DiskOptions) {
+    this.#observer = fsyncObserver;
+    this.#onRetried = onRetried;
+    this.#retryLimitMs = retryLimitMs;
+    this.#platform = platform;
+  }
+
+  /** Runs an operation that fails on Windows while another program has the file open, and converts its errors. */
+  async #retried<T>(operation: string, path: string, run: () => Promise<T>): Promise<T> {
+    const onRetried = (retries: FileRetries) => this.#onRetried({ operation, path, ...retries });
+    try {
+      return await retryWhileInUse(run, { platform: this.#platform, limitMs: this.#retryLimitMs, onRetried });
+    } catch (error) {
+      throw diskError(operation, path, error, this.#platform);
+    }
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
@@ -205,12 +295,12 @@ class NodeDisk implements Disk {
   }
 
   async #openWith(path: string, flags: number): Promise<NodeFile> {
-    const handle = await guarded("open", path, () => open(path, flags));
-    return new NodeFile(handle, path, this.#observer);
+    const handle = await this.#retried("open", path, () => open(path, flags));
+    return new NodeFile(handle, path, this.#observer, this.#platform);
   }
 
   async readFile(path: string): Promise<Uint8Array> {
-    const buffer = await guarded("read", path, () => readFile(path));
+    const buffer = await this.#retried("read", path, () => readFile(path));
     return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
   }
 
@@ -235,18 +325,18 @@ class NodeDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await guarded("rename", `${from} to ${to}`, () => rename(from, to));
+    await this.#retried("rename", `${from} to ${to}`, () => rename(from, to));
   }
 
   async link(existing: string, added: string): Promise<void> {
-    await guarded("link", `${existing} to ${added}`, () => link(existing, added));
+    await this.#retried("link", `${existing} to ${added}`, () => link(existing, added));
   }
 
   async unlink(path: string): Promise<void> {
     try {
-      await unlink(path);
+      await this.#retried("unlink", path, () => unlink(path));
     } catch (error) {
-      if (!hasErrno(error, "ENOENT")) throw diskError("unlink", path, error);
+      if (!hasCode(error, "DISK_NOT_FOUND")) throw error;
     }
   }
 
@@ -255,7 +345,7 @@ class NodeDisk implements Disk {
   }
 
   async removeDir(path: string): Promise<void> {
-    await guarded("rm", path, () => rm(path, { recursive: true, force: true }));
+    await this.#retried("rm", path, () => rm(path, { recursive: true, force: true }));
   }
 
   async list(path: string): Promise<string[]> {
@@ -273,7 +363,8 @@ class NodeDisk implements Disk {
   }
 
   async syncDir(path: string): Promise<void> {
-    const handle = await guarded("open", path, () => open(path, constants.O_RDONLY | constants.O_DIRECTORY));
+    const handle = await this.#retried("open", path, () => this.#openDirectory(path));
+    if (handle === undefined) return;
     const ended = this.#observer?.(path);
     try {
       await handle.sync();
@@ -284,6 +375,19 @@ class NodeDisk implements Disk {
       throw failure;
     } finally {
       await guarded("close", path, () => handle.close());
+    }
+  }
+
+  /**
+   * Returns undefined for a directory that this user cannot sync. On Windows, that is often the parent of a data
+   * directory, such as `C:/`. NTFS has one journal per volume, so the next sync also makes the parent's entry durable.
+   */
+  async #openDirectory(path: string): Promise<FileHandle | undefined> {
+    try {
+      return await open(path, directorySyncFlags(this.#platform));
+    } catch (error) {
+      if (syncNeedsWriteAccess(this.#platform) && hasErrno(error, "EPERM")) return undefined;
+      throw error;
     }
   }
 

@@ -5,6 +5,7 @@ import { RingtideError } from "../errors.ts";
 import type { LogFields, Logger } from "../ports/index.ts";
 import { printable } from "../printable.ts";
 import { diskError, hasErrno } from "./disk-errors.ts";
+import { hasNonBlockingDescriptors, hasProcFileSystem } from "./platform/files.ts";
 
 /** How often the logger checks whether its file was renamed. */
 const CHECK_MS = 1000;
@@ -30,7 +31,7 @@ class RotatedFile {
 
   /** Returns undefined if the descriptor is not a regular file or its path cannot be determined. */
   static of(fd: number): RotatedFile | undefined {
-    if (!fstatSync(fd).isFile()) return undefined;
+    if (!hasProcFileSystem() || !fstatSync(fd).isFile()) return undefined;
     try {
       return new RotatedFile(readlinkSync(`/proc/self/fd/${fd}`), fd);
     } catch {
@@ -228,6 +229,7 @@ class LogDestination {
  * a new one if the system allows it.
  */
 function withoutBlocking(fd: number): number {
+  if (!hasNonBlockingDescriptors()) return fd;
   const kind = fstatSync(fd);
   if (kind.isSocket()) new Socket({ fd, readable: false }).unref(); // creating it sets the flag
   if (!kind.isFIFO() && !kind.isCharacterDevice()) return fd;

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { MachineMemory } from "../config/memory.ts";
+import { hasProcFileSystem } from "./platform/files.ts";
 
 const CGROUPS = "/sys/fs/cgroup";
 /** By default, V8 limits its heap to half of the memory, but not to less than this. */
@@ -65,6 +66,7 @@ function lowestLimit(limits: readonly number[]): number {
 
 /** Returns "" for a file that cannot be read. Which files exist depends on the system and its cgroup controllers. */
 function read(path: string): string {
+  if (!hasProcFileSystem()) return "";
   try {
     return readFileSync(path, "utf8");
   } catch {

@@ -3,6 +3,7 @@ import { Counter as PromCounter, Gauge as PromGauge, type Histogram as PromHisto
 import { assert, failedAssertion } from "../errors.ts";
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../ports/index.ts";
 import { openFileLimit } from "./machine-limits.ts";
+import { hasProcFileSystem } from "./platform/files.ts";
 
 type BucketLabels = Readonly<Record<string, string>>;
 
@@ -110,6 +111,7 @@ function processMetrics(metrics: Metrics): () => void {
 
 /** Returns NaN if the system does not report it. */
 function openFiles(): number {
+  if (!hasProcFileSystem()) return Number.NaN;
   try {
     return readdirSync("/proc/self/fd").length;
   } catch {

@@ -88,12 +88,15 @@ export async function makeDirectory(disk: Disk, path: string): Promise<void> {
   for (const parent of parents.reverse()) await disk.syncDir(parent);
 }
 
-/** Returns the parent of a path, without accessing the disk. */
-function parentOf(path: string): string {
+/** Returns the parent of a path, without accessing the disk. A root is its own parent. */
+export function parentOf(path: string): string {
   const end = path.lastIndexOf("/");
-  return end > 0 ? path.slice(0, end) : end === 0 ? "/" : ".";
+  if (end < 0) return ".";
+  const withSlash = path.slice(0, end + 1);
+  return isTop(withSlash) ? withSlash : path.slice(0, end);
 }
 
+/** True for the root and the working directory, and on Windows for the root of a drive or of a network share. */
 function isTop(path: string): boolean {
-  return path === "/" || path === ".";
+  return /^(?:\.|\/|[A-Za-z]:\/|\/\/[^/]+\/[^/]+\/)$/.test(path);
 }

@@ -1,6 +1,7 @@
-import { isAbsolute, normalize } from "node:path";
+import { isAbsolute, posix } from "node:path";
 import { type DiskStatus, type NodeStatus, type RunningCluster, requireFeature } from "@ringtide/cluster";
 import { groupName, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
+import { absolutePath, withForwardSlashes } from "@ringtide/common/node";
 import type { DiskMoveOrder, DisksReport, NodeDisks, OperatorRequest } from "@ringtide/proto";
 
 /** Lists the data directories of all nodes, or of one. */
@@ -62,8 +63,9 @@ function replicaNamed(node: NodeId, disks: readonly DiskStatus[], name: string) 
 
 /** Accepts the absolute path of a directory, or its last parts if they identify it. */
 function directoryNamed(node: NodeId, disks: readonly DiskStatus[], given: string): string {
-  const path = normalize(`/${given}/`);
-  const isGiven = (directory: string) => (isAbsolute(given) ? directory === path : directory.endsWith(path));
+  const path = posix.normalize(`/${withForwardSlashes(given)}/`);
+  const isGiven = (directory: string) =>
+    isAbsolute(given) ? directory === `${absolutePath(given)}/` : directory.endsWith(path);
   const [found, ...others] = disks.filter(({ directory }) => isGiven(`${directory}/`));
   if (found !== undefined && others.length === 0) return found.directory;
   const known = disks.map(({ directory }) => directory).join(", ");

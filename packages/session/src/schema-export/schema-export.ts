@@ -1,4 +1,4 @@
-import { type DiskFile, RingtideError } from "@ringtide/common";
+import { type DiskFile, isForbiddenOnWindows, RingtideError } from "@ringtide/common";
 import { SchemaLogWriter } from "@ringtide/iotdb-files";
 import type { SessionServiceOptions } from "../options.ts";
 import type { SearchOptions } from "../templates/search.ts";
@@ -12,6 +12,8 @@ const FILES = [
   ["log", "mlog.bin"],
 ] as const;
 const PARTIAL = ".partial";
+/** A drive, or the first slash of a network share. An absolute path begins with these only on Windows. */
+const WINDOWS_ROOT = /^(?:[a-z]:|\/)(?=\/)/i;
 
 const CHANGES: Readonly<Record<keyof SchemaLogWriter["changed"], string>> = {
   types: "have a type that IoTDB 0.13 lacks, and were written as INT32 (DATE), INT64 (TIMESTAMP) or TEXT",
@@ -52,15 +54,21 @@ export class SchemaExport {
 
   /** Resolves the directory. The client chooses it, so it must not escape `schema_export_dir`. */
   #confined(given: string): string {
-    const allowed = normalized(this.#options.schemaExportDirectory);
-    const directory = normalized(given.startsWith("/") ? given : `${allowed}/${given}`);
+    const isWindows = WINDOWS_ROOT.test(this.#options.schemaExportDirectory);
+    const allowed = normalized(this.#options.schemaExportDirectory, isWindows);
+    const path = isWindows ? given.replaceAll("\\", "/") : given;
+    const isAbsolute = path.startsWith("/") || (isWindows && WINDOWS_ROOT.test(path));
+    const directory = normalized(isAbsolute ? path : `${allowed}/${path}`, isWindows);
     if (/\p{Cc}/u.test(given))
       throw new RingtideError("SQL_SEMANTIC", "the directory name contains a control character");
-    if (`${directory}/`.startsWith(`${allowed}/`)) return directory;
-    throw new RingtideError(
-      "NO_PERMISSION",
-      `EXPORT SCHEMA writes only at or below ${allowed}, not to ${directory}: give a relative path such as 'today', or set schema_export_dir`,
-    );
+    if (!`${directory}/`.startsWith(`${allowed}/`))
+      throw new RingtideError(
+        "NO_PERMISSION",
+        `EXPORT SCHEMA writes only at or below ${allowed}, not to ${directory}: give a relative path such as 'today', or set schema_export_dir`,
+      );
+    const forbidden = isWindows ? directory.slice(allowed.length).split("/").find(isForbiddenOnWindows) : undefined;
+    if (forbidden === undefined) return directory;
+    throw new RingtideError("SQL_SEMANTIC", `Windows does not allow the directory name '${forbidden}': choose another`);
   }
 
   async #prepare(directory: string): Promise<void> {
@@ -106,11 +114,12 @@ export class SchemaExport {
 }
 
 /** Removes `.`, `..` and empty components from an absolute path. */
-function normalized(path: string): string {
+function normalized(path: string, isWindows: boolean): string {
+  const root = (isWindows && WINDOWS_ROOT.exec(path)?.[0]) || "";
   const names: string[] = [];
-  for (const name of path.split("/")) {
+  for (const name of path.slice(root.length).split("/")) {
     if (name === "..") names.pop();
     else if (name !== "" && name !== ".") names.push(name);
   }
-  return names.map((name) => `/${name}`).join("");
+  return root.toUpperCase() + names.map((name) => `/${name}`).join("");
 }
