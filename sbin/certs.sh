@@ -2,4 +2,4 @@
 # Creates TLS certificates for the nodes of a cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program certs "$@"
+run_command certs "$@"

@@ -2,4 +2,4 @@
 # Loads a simulated plant into a running cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program demo-plant "$@"
+run_command demo-plant "$@"

@@ -2,4 +2,4 @@
 # Exports query results to CSV files; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program export-csv "$@"
+run_command export-csv "$@"

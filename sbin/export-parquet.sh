@@ -2,4 +2,4 @@
 # Exports rows to Parquet files in a directory; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program export-parquet "$@"
+run_command export-parquet "$@"

@@ -2,4 +2,4 @@
 # Imports CSV files into a cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program import-csv "$@"
+run_command import-csv "$@"

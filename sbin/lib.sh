@@ -1,4 +1,5 @@
-# Shared functions of the scripts and the `ringtide` command: they locate Ringtide and its Node, and run its programs.
+# Shared functions of the scripts and the `ringtide` command: they find Node.js, set its environment, and start
+# scripts/launcher.ts, which does the rest. scripts/distribution/launchers.ts has the equivalent for Windows.
 # A script that sources this file must be in a direct subdirectory of the installation.
 RINGTIDE_HOME="$(dirname "$(dirname "$(readlink -f "$0")")")"
 RINGTIDE_NODE_MAJOR=24
@@ -98,7 +99,7 @@ is_small_machine() (
   return 1
 )
 
-# limit_memory NAME: the settings that a program cannot change once it runs. The caller's own settings take precedence.
+# limit_memory COMMAND: the settings that a program cannot change once it runs. The caller's own settings take precedence.
 # By default, glibc keeps freed memory in up to 8 arenas per core, and V8 lets its young generation grow larger.
 # Also sets small_machine.
 limit_memory() {
@@ -109,75 +110,12 @@ limit_memory() {
   if [ "$1" = synctool ] || [ -n "$small_machine" ]; then export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"; fi
 }
 
-# start_of PID: prints the start time of a process, in the format of the run files.
-start_of() {
-  if [ -e /proc/self/stat ]; then
-    # The 22nd field. It is the 20th after the program's name, which is in parentheses and may contain spaces.
-    sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20
-  else
-    LC_ALL=C TZ=UTC ps -p "$1" -o lstart= | sed 's/^ *//; s/ *$//'
-  fi
-}
-
-# is_program PATTERN PID START: true if the process runs that program and was started at that time. The pid may have
-# been reused, even by another instance of the same program.
-is_program() {
-  [ -n "$3" ] && [ "$(start_of "$2")" = "$3" ] || return 1
-  if [ -e /proc/self/cmdline ]; then
-    tr '\0' ' ' 2>/dev/null <"/proc/$2/cmdline" | grep -qE "$1"
-  else
-    ps -p "$2" -o args= | grep -qE "$1"
-  fi
-}
-
-# stop_programs KIND NAME PATTERN [--home DIR]: stops the programs that were started from a directory, as listed in its
-# run/KIND-*.json files. PATTERN matches the program's path, in a checkout or in the installed package.
-stop_programs() {
-  kind="$1"
-  name="$2"
-  pattern="$3"
-  shift 3
-  home="."
-  case "${1:-}" in
-    "") ;;
-    --home)
-      [ -n "${2:-}" ] || { echo "--home needs a directory" >&2; exit 1; }
-      home="$2"
-      ;;
-    --help | -h) usage; exit 0 ;;
-    --version) print_version; exit 0 ;;
-    *) usage >&2; exit 1 ;;
-  esac
-  stopped=0
-  for file in "$home/run/$kind"-*.json; do
-    [ -e "$file" ] || continue
-    pid="$(sed -n 's/.*"pid":\([0-9]*\).*/\1/p' "$file")"
-    start="$(sed -n 's/.*"processStart":"\([^"]*\)".*/\1/p' "$file")"
-    if [ -n "$pid" ] && is_program "$pattern" "$pid" "$start" 2>/dev/null; then
-      kill -TERM "$pid"
-      for _ in $(seq 1 300); do
-        is_program "$pattern" "$pid" "$start" 2>/dev/null || break
-        sleep 0.1
-      done
-      if is_program "$pattern" "$pid" "$start" 2>/dev/null; then
-        echo "$name $pid did not stop within 30 s" >&2
-        exit 1
-      fi
-      echo "stopped $name $pid"
-      stopped=$((stopped + 1))
-    fi
-    rm -f "$file"
-  done
-  # Scripts compare this text exactly. Do not reword it.
-  [ "$stopped" -gt 0 ] || say "no $name of $home runs"
-}
-
 # Prints a checksum of all that the bundles of a checkout are made of. Dates would miss a file that was copied with its
 # old date, and every edit after the clock was set back.
 checksum_of_sources() (
   cd "$RINGTIDE_HOME" || return
   find packages/*/src packages/*/package.json packages/console/static scripts/distribution scripts/programs.json \
-    package.json node_modules/.package-lock.json -type f -exec cksum {} + 2>&1 | cksum
+    scripts/launcher.ts package.json node_modules/.package-lock.json -type f -exec cksum {} + 2>&1 | cksum
 )
 
 # update_bundles NODE [retry]: in a checkout, bundles the programs and the web console if a source has changed. False if
@@ -201,43 +139,39 @@ update_bundles() {
   printf '%s\n' "$sources" >"$stamp"
 }
 
-# run_program NAME [FLAG...]: replaces this shell with the program. The names are those of scripts/programs.json.
-run_program() {
-  name="$1"
-  program="$RINGTIDE_HOME/dist/programs/$1.js"
+# run_command [COMMAND [FLAG...]]: replaces this shell with a command of scripts/programs.json.
+run_command() {
+  command="${1:-}"
+  # This works before `npm ci`, and without Node.js.
+  case "$command" in -v | --version | version) print_version; exit ;; esac
+  programs="$RINGTIDE_HOME/dist/programs"
+  launcher="$programs/ringtide.js"
   if is_project; then
-    case "$1" in
-      node) program="$RINGTIDE_HOME/packages/server/src/main.ts" ;;
-      sql) program="$RINGTIDE_HOME/packages/cli/src/shell/main.ts" ;;
-      nodetool) program="$RINGTIDE_HOME/packages/nodetool/src/main.ts" ;;
-      local) program="$RINGTIDE_HOME/packages/cli/src/local-cluster/main.ts" ;;
-      remove) program="$RINGTIDE_HOME/packages/cli/src/remove-node/main.ts" ;;
-      sync) program="$RINGTIDE_HOME/packages/cli/src/sync-client/main.ts" ;;
-      export) program="$RINGTIDE_HOME/packages/nodetool/src/export-helper/main.ts" ;;
-      *) program="$RINGTIDE_HOME/packages/cli/src/$1/main.ts" ;;
-    esac
-  fi
-  shift
-  if [ "$*" = --version ]; then
-    print_version
-    exit
-  fi
-  if is_project && [ ! -e "$RINGTIDE_HOME/node_modules/.package-lock.json" ]; then
-    say "Ringtide is not installed yet: run 'npm ci' in $RINGTIDE_HOME" >&2
-    exit 1
-  fi
-  if [ ! -e "$program" ]; then
+    programs="$RINGTIDE_HOME/.tsbuild/dist/programs"
+    launcher="$RINGTIDE_HOME/scripts/launcher.ts"
+    if [ ! -e "$RINGTIDE_HOME/node_modules/.package-lock.json" ]; then
+      say "Ringtide is not installed yet: run 'npm ci' in $RINGTIDE_HOME" >&2
+      exit 1
+    fi
+  elif [ ! -e "$launcher" ]; then
     echo "Ringtide was not built, because npm installed it from Git with scripts disabled. Install it with --ignore-scripts=false, or from a tarball." >&2
     exit 1
   fi
   node="$(ringtide_node)"
   keep_compiled
-  case "$name" in node | local | quickstart | synctool) limit_memory "$name" ;; esac
-  case "$name" in node | local | quickstart) starts_nodes=yes ;; *) starts_nodes="" ;; esac
-  if is_project && update_bundles "$node" "$starts_nodes" && [ -z "${RINGTIDE_RUN_SOURCES:-}" ]; then
-    program="$RINGTIDE_HOME/.tsbuild/dist/programs/$name.js"
+  case "$command" in start | add | local | quickstart) starts_nodes=yes ;; *) starts_nodes="" ;; esac
+  if [ -n "$starts_nodes" ] || [ "$command" = synctool ]; then limit_memory "$command"; fi
+  # A stop command runs from its sources, so that it does not replace the bundles of the program that it stops.
+  if is_project && [ "${command#stop}" = "$command" ] && update_bundles "$node" "$starts_nodes"; then
+    [ -n "${RINGTIDE_RUN_SOURCES:-}" ] || launcher="$programs/ringtide.js"
   fi
-  set -- "$program" "$@"
+  set -- "$launcher" "$@"
+  # The stop commands of all releases recognize a process by its program's path in the command line. --conditions only
+  # puts it there: no package has such a condition.
+  case "$command" in
+    start | add) set -- "--conditions=$programs/node.js" "$@" ;;
+    sync | collector | synctool) set -- "--conditions=$programs/$command.js" "$@" ;;
+  esac
   # V8 discards the compiled code of a process that has been idle for 100 s, which doubles the cost of the next queries.
   [ -z "$starts_nodes" ] || [ -n "$small_machine" ] || set -- --no-memory-reducer "$@"
   exec "$node" --disable-warning=ExperimentalWarning "$@"

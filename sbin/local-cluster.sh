@@ -2,4 +2,4 @@
 # Runs a cluster on this machine; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program local "$@"
+run_command local "$@"

@@ -2,4 +2,4 @@
 # Inspects and administers a cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program nodetool "$@"
+run_command nodetool "$@"

@@ -44,4 +44,4 @@ if [ ! -e "$installed" ] || [ "$RINGTIDE_HOME/package-lock.json" -nt "$installed
   fi
 fi
 
-run_program quickstart "$@"
+run_command quickstart "$@"

@@ -2,4 +2,4 @@
 # Removes a node from its cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program remove "$@"
+run_command remove "$@"

@@ -2,4 +2,4 @@
 # Restores a backup as a new cluster, or one path into a running cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program restore "$@"
+run_command restore "$@"

@@ -2,4 +2,4 @@
 # Sets a new password for the user root; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program set-root-password "$@"
+run_command set-root-password "$@"

@@ -2,4 +2,4 @@
 # The SQL shell; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program sql "$@"
+run_command sql "$@"

@@ -2,4 +2,4 @@
 # Streams the rows of the local nodes to export tasks; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program collector "$@"
+run_command collector "$@"

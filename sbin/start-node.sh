@@ -2,4 +2,4 @@
 # Starts a node in the foreground; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program node "$@"
+run_command start "$@"

@@ -2,4 +2,4 @@
 # Sends the rows of the node on this machine to another cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program sync "$@"
+run_command sync "$@"

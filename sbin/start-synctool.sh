@@ -2,4 +2,4 @@
 # Writes the tables of export tasks; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program synctool "$@"
+run_command synctool "$@"

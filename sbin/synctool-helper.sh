@@ -2,4 +2,4 @@
 # Manages the tasks that export rows to tables; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program export "$@"
+run_command export "$@"

@@ -2,4 +2,4 @@
 # Serves a cluster's series as tables to PostgreSQL clients; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
-run_program tables "$@"
+run_command tables "$@"

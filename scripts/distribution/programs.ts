@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
 import TABLE from "../programs.json" with { type: "json" };
@@ -10,8 +10,9 @@ const PROGRAMS = join(DIST, "programs");
 /** stop-node.sh recognizes a node by the end of this path, and `installation.ts` a checkout. */
 const CHECKOUT_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
-/** The entry points: programs, named as in `sbin/lib.sh`, and the modules that threads and child processes load. */
+/** The entry points: the launcher, the programs, and the modules that threads and child processes load. */
 const ENTRIES = {
+  ringtide: "scripts/launcher.ts",
   ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
@@ -61,7 +62,7 @@ const NAMES_ITSELF = /^(?!\s*[/*]).*import[.]meta/m;
 /** Maps each script to the command that replaces it in the npm package. */
 const COMMANDS: Readonly<Record<string, string>> = Object.fromEntries(
   Object.values(TABLE).flatMap(({ commands }) =>
-    Object.entries(commands).map(([command, script]) => [script, `ringtide ${command}`]),
+    Object.entries(commands).map(([command, { script }]) => [script, `ringtide ${command}`]),
   ),
 );
 const SCRIPT = new RegExp(`(?:sbin/)?(${Object.keys(COMMANDS).join("|").replaceAll(".", "[.]")})`, "g");
@@ -96,7 +97,7 @@ async function bundleLevelDb(directory: string): Promise<string[]> {
   await build.close();
   cpSync(join(from, "prebuilds"), join(directory, "prebuilds"), {
     recursive: true,
-    filter: (path) => !/win32|android/.test(path),
+    filter: (path) => !/win32-ia32|android/.test(path),
   });
   return output[0].moduleIds;
 }
@@ -146,10 +147,6 @@ export async function bundlePrograms(): Promise<void> {
     ...(await bundleLevelDb(PROGRAMS)),
     ...(await bundle(ENTRIES, PROGRAMS, levelDbAt("./leveldb.cjs"), commands)),
   ];
-  for (const script of Object.keys(COMMANDS).filter((name) => name.startsWith("stop-"))) {
-    const text = withCommands(readFileSync(join(ROOT, "sbin", script), "utf8"));
-    writeFileSync(join(DIST, script), text, { mode: 0o755 });
-  }
   writeLicenses(PROGRAMS, modules);
   await bundleConsole(join(DIST, "console"), commands);
 }

@@ -14,27 +14,31 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { writeLaunchers } from "../../scripts/distribution/launchers.ts";
 import TABLE from "../../scripts/programs.json" with { type: "json" };
 
 /* The shell files cannot import scripts/programs.json, so these tests compare them with it. */
 
 const ROOT = join(import.meta.dirname, "../..");
-const COMMANDS = Object.entries(TABLE).flatMap(([name, { main, commands }]) =>
-  Object.entries(commands).map(([command, script]) => ({ name, main, command, script })),
+const COMMANDS = Object.values(TABLE).flatMap(({ main, commands }) =>
+  Object.entries<{ script: string }>(commands).map(([command, { script }]) => ({ main, command, script })),
 );
-const STOPS = COMMANDS.filter(({ command }) => command.startsWith("stop"));
-/** Stands in for Node.js, and prints the path of the program that it should run. */
+/** Stands in for Node.js, and prints the program that it should run, with its arguments. */
 const FAKE_NODE = `#!/bin/sh
 if [ "$1" = --version ]; then echo v99.0.0; exit; fi
 while [ "\${1#--}" != "$1" ]; do shift; done
-echo "$1"
+echo "$@"
 `;
 
 let home: string;
 const run = (file: string, ...args: string[]) =>
   execFileSync(join(home, file), args, { encoding: "utf8", stdio: "pipe" });
-const bundleOf = (name: string) => `${home}/.tsbuild/dist/programs/${name}.js\n`;
 const FROM_SOURCES = { env: { ...process.env, RINGTIDE_RUN_SOURCES: "1" }, encoding: "utf8" } as const;
+
+function writeFakeNode(path: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, FAKE_NODE, { mode: 0o755 });
+}
 
 beforeAll(() => {
   home = realpathSync(mkdtempSync(join(tmpdir(), "ringtide-programs-")));
@@ -44,33 +48,39 @@ beforeAll(() => {
     "node_modules/.package-lock.json",
     ".tsbuild/dist/programs/node.js",
     ...COMMANDS.map(({ main }) => main),
-  ]) {
-    mkdirSync(dirname(join(home, file)), { recursive: true });
-    writeFileSync(join(home, file), FAKE_NODE, { mode: 0o755 });
-  }
+  ])
+    writeFakeNode(join(home, file));
 });
 afterAll(() => rmSync(home, { recursive: true }));
 
-it("the table has exactly the scripts of sbin and the commands of ringtide --help", () => {
+it("the table has exactly the scripts of sbin", () => {
   expect(["lib.sh", ...COMMANDS.map(({ script }) => script)].sort()).toEqual(readdirSync(join(ROOT, "sbin")).sort());
-  const [, list = ""] = run("bin/ringtide", "--help").split("\n\n");
-  const listed = list.match(/(?<=^ {2}|^ {2}[\w-]+, )[\w-]+/gm) ?? [];
-  expect([...listed].sort()).toEqual(COMMANDS.map(({ command }) => command).sort());
 });
 
-it.each(COMMANDS.filter((one) => !STOPS.includes(one)))(
-  "$script and $command run $main",
-  ({ name, main, command, script }) => {
-    expect(existsSync(join(ROOT, main))).toBe(true);
-    expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual(Array(2).fill(bundleOf(name)));
-    expect(execFileSync(join(home, "sbin", script), FROM_SOURCES)).toBe(`${join(home, main)}\n`);
-  },
-);
+it.each(COMMANDS)("$script and ringtide $command start the launcher with that command", ({ main, command, script }) => {
+  expect(existsSync(join(ROOT, main))).toBe(true);
+  const source = `${home}/scripts/launcher.ts ${command}\n`;
+  const expected = command.startsWith("stop") ? source : `${home}/.tsbuild/dist/programs/ringtide.js ${command}\n`;
+  expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual([expected, expected]);
+  expect(execFileSync(join(home, "sbin", script), FROM_SOURCES)).toBe(source);
+});
 
-it.each(STOPS)("$script and $command stop $name", ({ name, main, command, script }) => {
-  const pattern = `'${main}|dist/programs/${name}.js'`.replaceAll(".", "[.]");
-  expect(readFileSync(join(ROOT, "sbin", script), "utf8")).toContain(pattern);
-  expect(run("bin/ringtide", command, "--help")).toContain(`Usage: ${script}`);
+it("an archive has a script for each command, which passes on its arguments", () => {
+  const root = join(home, "archive");
+  for (const file of ["node_modules/.bin/node", "dist/programs/ringtide.js"]) writeFakeNode(join(root, file));
+  writeLaunchers(root, "linux");
+  for (const { command, script } of COMMANDS)
+    expect(run(`archive/sbin/${script}`, "-x")).toBe(`${root}/dist/programs/ringtide.js ${command} -x\n`);
+
+  writeLaunchers(root, "windows");
+  expect(readdirSync(join(root, "bin"))).toEqual(["ringtide.cmd"]);
+  expect(readdirSync(join(root, "sbin"))).toHaveLength(COMMANDS.length);
+  for (const { command, script } of COMMANDS) {
+    const text = readFileSync(join(root, "sbin", script.replace(".sh", ".bat")), "utf8");
+    expect(text).toContain(`ringtide.js" ${command} %*\r\n`);
+    // cmd.exe can miss a label in a file with Unix line ends.
+    expect(text).not.toMatch(/(?<!\r)\n/);
+  }
 });
 
 it("an edited checkout never runs an outdated bundle", () => {
@@ -95,7 +105,7 @@ it("an edited checkout never runs an outdated bundle", () => {
     expect([builds(), builds()]).toEqual([true, false]);
   }
 
-  const fromSources = { status: 0, stdout: `${join(home, TABLE.nodetool.main)}\n` };
+  const fromSources = { status: 0, stdout: `${home}/scripts/launcher.ts nodetool\n` };
   const duringBuild = (command: string) =>
     writeFileSync(node, `${FAKE_NODE}case "$1" in *bundle-checkout.ts) ${command} ;; esac\n`);
   writeFileSync(source, "c");

@@ -1,10 +1,11 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { isProcessOf } from "@ringtide/common/node";
 import { freePorts } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { destroyCluster, startCluster } from "../src/index.ts";
 import { choosePorts } from "../src/local-cluster/ports.ts";
-import { isNodeProcess, isNodeRunning } from "../src/local-cluster/processes.ts";
+import { isNodeRunning } from "../src/local-cluster/processes.ts";
 import { nodeOf, readState, requireState, withNode, writeState } from "../src/local-cluster/state.ts";
 import { directory, stateIn } from "./local-state.ts";
 
@@ -33,9 +34,9 @@ describe("the state of a local cluster", () => {
   });
 
   it("counts a node as running that has just started and has no command line yet", () => {
-    expect(isNodeProcess("77 (node) R 1 77 77 0 -1 4194304 0", "", "/data")).toBe(true);
-    expect(isNodeProcess("77 (node) Z 1 77 77 0 -1 4194304 0", "", "/data")).toBe(false);
-    expect(isNodeProcess("77 (kworker/0:1) I 2 0 0 0 -1 69238880 0", "", "/data")).toBe(false);
+    expect(isProcessOf("77 (node) R 1 77 77 0 -1 4194304 0", "", "/data")).toBe(true);
+    expect(isProcessOf("77 (node) Z 1 77 77 0 -1 4194304 0", "", "/data")).toBe(false);
+    expect(isProcessOf("77 (kworker/0:1) I 2 0 0 0 -1 69238880 0", "", "/data")).toBe(false);
   });
 });
 

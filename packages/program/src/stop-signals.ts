@@ -1,4 +1,5 @@
 import { RingtideError } from "@ringtide/common";
+import { onSignals, raiseSignal } from "@ringtide/common/node";
 
 /** The exit code that shells report for a program ended by Ctrl-C. */
 export const EXIT_INTERRUPTED = 130;
@@ -21,23 +22,21 @@ interface StopOptions {
 export function onStopSignal(stop: (signal: NodeJS.Signals) => void, options: StopOptions = {}): void {
   const { signals = STOP_SIGNALS, graceMs = GRACE_MS } = options;
   let firstMs: number | undefined;
-  for (const signal of signals)
-    process.on(signal, () => {
-      if (firstMs === undefined) {
-        firstMs = performance.now();
-        setTimeout(() => {
-          process.stderr.write(`no clean stop within ${graceMs / 1000} s of ${signal}; terminating\n`);
-          dieOf(signal);
-        }, graceMs).unref();
-        stop(signal);
-      } else if (performance.now() - firstMs > ECHO_MS) dieOf(signal);
-    });
+  onSignals(signals, (signal) => {
+    if (firstMs === undefined) {
+      firstMs = performance.now();
+      setTimeout(() => {
+        process.stderr.write(`no clean stop within ${graceMs / 1000} s of ${signal}; terminating\n`);
+        dieOf(signal);
+      }, graceMs).unref();
+      stop(signal);
+    } else if (performance.now() - firstMs > ECHO_MS) dieOf(signal);
+  });
 }
 
 function dieOf(signal: NodeJS.Signals): void {
   // process.exit() alone would wait for threads that are blocked in a system call.
-  process.removeAllListeners(signal);
-  process.kill(process.pid, signal);
+  raiseSignal(signal);
   // The first process of a container is not killed by a signal without a handler.
   process.exit(EXIT_INTERRUPTED);
 }

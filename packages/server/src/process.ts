@@ -1,4 +1,5 @@
 import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common";
+import { onSignals } from "@ringtide/common/node";
 
 /* The lifetime of a node's process. */
 
@@ -37,7 +38,7 @@ export function stopBySignal(
       die(unclean(`the node was asked to stop a second time, by ${signal}`));
     }
   };
-  for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => heed(signal));
+  onSignals(["SIGTERM", "SIGINT"], heed);
   return heed;
 }
 

@@ -13,7 +13,7 @@ describe("when the Node.js that npm installed does not run", () => {
 
   beforeAll(() => {
     cpSync(`${PROJECT}/sbin`, `${home}/sbin`, { recursive: true });
-    symlinkSync(`${PROJECT}/packages`, `${home}/packages`);
+    for (const name of ["packages", "scripts"]) symlinkSync(`${PROJECT}/${name}`, `${home}/${name}`);
     program("node_modules/.bin", FOREIGN);
     writeFileSync(`${home}/node_modules/.package-lock.json`, "{}");
     // The copy has no bundler. Where bundles cannot be written, the programs run from their sources.

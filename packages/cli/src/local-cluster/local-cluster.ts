@@ -210,8 +210,8 @@ export function consoleUrlOf(state: LocalClusterState, node: LocalNode): string 
 export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
   const { home, flags, isSeed } = commandOf(state, node);
   const sharedReceivers = `${state.directory}/alert-receivers.json`;
-  const pid = spawnNode(node.logFile, { home, alert_receivers_file: sharedReceivers, ...flags }, !isSeed);
-  return { ...node, pid, authorities: authoritiesFile(flags, home) };
+  const spawned = spawnNode(node, { home, alert_receivers_file: sharedReceivers, ...flags }, !isSeed);
+  return { ...node, ...spawned, authorities: authoritiesFile(flags, home) };
 }
 
 /** Stops the tables gateway and all nodes cleanly, and keeps their data. */

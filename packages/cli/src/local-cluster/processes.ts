@@ -1,15 +1,12 @@
-import { spawn } from "node:child_process";
-import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { msText, RingtideError } from "@ringtide/common";
+import { type DetachedProcess, isDetachedRunning, signalProcess, spawnDetached } from "@ringtide/common/node";
 import { HOME, NODE_PROGRAM } from "../installation.ts";
-import type { LocalProcess } from "./state.ts";
+import type { LocalNode } from "./state.ts";
 
 export const POLL_MS = 50;
 const TAIL_LINES = 5;
-/** Index of the flags in /proc/PID/stat, counted from the field after the program name. */
-const FLAGS_FIELD = 6;
-const KERNEL_THREAD = 0x0020_0000;
 
 /** The environment that the scripts in sbin give a node. The caller's own environment takes precedence. */
 export const NODE_ENVIRONMENT = {
@@ -19,68 +16,38 @@ export const NODE_ENVIRONMENT = {
   NODE_COMPILE_CACHE: `${HOME}/node_modules/.cache/compiled`,
 };
 
-/**
- * Starts a node as a detached process that logs to `logFile`, and returns its pid. With `joins`, the node joins a
- * running cluster unless it is already a member.
- */
-export function spawnNode(logFile: string, flags: Readonly<Record<string, string>>, joins: boolean): number {
+type Files = Pick<LocalNode, "logFile" | "dataDirectory">;
+
+/** Starts a node as a detached process. With `joins`, the node joins a running cluster unless it is already a member. */
+export function spawnNode(files: Files, flags: Readonly<Record<string, string>>, joins: boolean): DetachedProcess {
   // sbin/lib.sh sets this flag unless the machine is small. It cannot be passed in NODE_OPTIONS.
   const v8Flags = process.execArgv.filter((flag) => flag === "--no-memory-reducer");
-  return spawnProgram(logFile, [...v8Flags, NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
+  return spawnProgram(files, [...v8Flags, NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
 }
 
-export function spawnProgram(logFile: string, programAndFlags: readonly string[]): number {
+export function spawnProgram({ logFile, dataDirectory }: Files, programAndFlags: readonly string[]): DetachedProcess {
   mkdirSync(dirname(logFile), { recursive: true });
-  const out = openSync(logFile, "a");
-  try {
-    const args = ["--disable-warning=ExperimentalWarning", ...programAndFlags];
-    const nodeOptions = `${NODE_ENVIRONMENT.NODE_OPTIONS} ${process.env["NODE_OPTIONS"] ?? ""}`;
-    const child = spawn(process.execPath, args, {
-      cwd: HOME, // the directory with the configuration
-      detached: true,
-      stdio: ["ignore", out, out],
-      env: { ...NODE_ENVIRONMENT, ...process.env, NODE_OPTIONS: nodeOptions },
-    });
-    if (child.pid === undefined) throw new RingtideError("INTERNAL", `${process.execPath} could not be started`);
-    child.unref();
-    return child.pid;
-  } finally {
-    closeSync(out);
-  }
+  const nodeOptions = `${NODE_ENVIRONMENT.NODE_OPTIONS} ${process.env["NODE_OPTIONS"] ?? ""}`;
+  return spawnDetached(["--disable-warning=ExperimentalWarning", ...programAndFlags], {
+    dataDirectory,
+    logFile,
+    cwd: HOME, // the directory with the configuration
+    env: { ...NODE_ENVIRONMENT, ...process.env, NODE_OPTIONS: nodeOptions },
+  });
 }
 
 function flagArguments(flags: Readonly<Record<string, string>>): string[] {
   return Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value]);
 }
 
-/** Whether the node's process is running. Its pid may have been reused by another program or node. */
-export function isNodeRunning({ pid, dataDirectory }: LocalProcess): boolean {
-  if (pid === 0) return false;
-  try {
-    process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-  try {
-    const commandLine = readFileSync(`/proc/${pid}/cmdline`, "utf8");
-    return isNodeProcess(readFileSync(`/proc/${pid}/stat`, "utf8"), commandLine, dataDirectory);
-  } catch {
-    // Without /proc, the existence of the pid is the only check available.
-    return process.platform !== "linux";
-  }
-}
-
-/** Identifies a node by its files in /proc. A process has no command line just after it starts and before it exits. */
-export function isNodeProcess(stat: string, commandLine: string, dataDirectory: string): boolean {
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  if (fields[0] === "Z" || (Number(fields[FLAGS_FIELD]) & KERNEL_THREAD) !== 0) return false;
-  return commandLine === "" || commandLine.split(/[\0,]/).includes(dataDirectory);
+export function isNodeRunning(node: DetachedProcess): boolean {
+  return isDetachedRunning(node);
 }
 
 /** Sends the signal to a node, and waits until its process has exited. */
-export async function endNode(node: LocalProcess, signal: "SIGTERM" | "SIGKILL", timeoutMs: number): Promise<void> {
+export async function endNode(node: DetachedProcess, signal: "SIGTERM" | "SIGKILL", timeoutMs: number): Promise<void> {
   if (!isNodeRunning(node)) return;
-  process.kill(node.pid, signal);
+  signalProcess({ pid: node.pid, file: node.dataDirectory }, signal);
   const deadline = Date.now() + timeoutMs;
   while (isNodeRunning(node)) {
     if (Date.now() > deadline)

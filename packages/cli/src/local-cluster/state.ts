@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { RingtideError, shellQuoted } from "@ringtide/common";
+import type { DetachedProcess } from "@ringtide/common/node";
 
 /** A node as recorded in cluster.json. */
-export interface LocalNode {
+export interface LocalNode extends DetachedProcess {
   /** Counted from 1. */
   readonly number: number;
   /** 0 if the launcher knows that the node is not running. */
   readonly pid: number;
-  readonly dataDirectory: string;
   readonly logFile: string;
   /** The address of each listener, as `host:port`. */
   readonly rpc: string;
@@ -25,9 +25,6 @@ export interface LocalNode {
   readonly authorities?: string;
 }
 
-/** The launcher recognizes a process by the directory in its command line. */
-export type LocalProcess = Pick<LocalNode, "pid" | "dataDirectory">;
-
 /** State that must survive the addition and removal of nodes. */
 interface FirstNodes {
   /** The seed list of the first start. */
@@ -44,7 +41,7 @@ export interface LocalClusterState {
   readonly flags: Readonly<Record<string, string>>;
   readonly nodes: readonly LocalNode[];
   /** The tables gateway, if it was ever started. Its directory has the CSV files. */
-  readonly tables?: LocalProcess & { readonly address: string };
+  readonly tables?: DetachedProcess & { readonly address: string };
   /** Set once a node is added or removed. Until then, `nodes` are those of the first start. */
   readonly first?: FirstNodes;
   /** The program that created the cluster, and the only one that may remove it. Absent if the user created it. */

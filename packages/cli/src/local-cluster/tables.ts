@@ -23,8 +23,8 @@ export async function startTables(state: LocalClusterState, port: number | undef
   // The log of an earlier start would say that the gateway is ready.
   rmSync(logFile, { force: true });
   const args = ["-h", nodes.map(({ rpc }) => rpc).join(), "--listen", address, "--files", files];
-  const pid = spawnProgram(logFile, [TABLES_PROGRAM, ...args, `--tls-ca=${nodes[0]?.authorities ?? ""}`]);
-  const tables = { pid, address, dataDirectory: files };
+  const tlsFlag = `--tls-ca=${nodes[0]?.authorities ?? ""}`;
+  const tables = { ...spawnProgram({ logFile, dataDirectory: files }, [TABLES_PROGRAM, ...args, tlsFlag]), address };
   writeState({ ...state, tables });
   const deadlineMs = holdingClock.monotonicMs() + READY_MS;
   while (!readLog(logFile).includes(READY)) {

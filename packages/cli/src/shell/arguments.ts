@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
 import { decodeLines } from "@ringtide/bulk";
 import { RingtideError } from "@ringtide/common";
+import { rawArguments } from "@ringtide/common/node";
 
 /** The statements of -e, and the other flags. */
 export interface Arguments {
@@ -56,9 +56,8 @@ export async function typedStatements(
 }
 
 function bytesOf(argv: readonly string[]): Buffer[] | undefined {
-  if (process.platform !== "linux") return undefined;
-  const all = readFileSync("/proc/self/cmdline").toString("latin1").split("\0").slice(0, -1);
-  return all.slice(all.length - argv.length).map((argument) => Buffer.from(argument, "latin1"));
+  const all = rawArguments();
+  return all?.slice(all.length - argv.length);
 }
 
 async function decoded(bytes: Buffer, encoding: string | undefined): Promise<string> {

@@ -1,7 +1,7 @@
 import { linkSync, mkdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
-import { asDiskError, startOfProcess } from "@ringtide/common/node";
+import { asDiskError, type HeldFile, holdFile, startOfProcess } from "@ringtide/common/node";
 
 /** The content of a lock file: the process that holds the lock. */
 interface Holder {
@@ -26,10 +26,13 @@ export function takeLock(path: string, does: string, advice: string): void {
   const mine = `${path}.${process.pid}`;
   try {
     mkdirSync(dirname(path), { recursive: true });
+    // On Windows, the held file is the lock, and the lock file only names the holder.
+    const held = holdFile(path);
+    if (held === undefined) throw inUse(read(path), does, advice);
     writeFileSync(mine, `${JSON.stringify(own)}\n`);
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       if (made(mine, path)) {
-        process.on("exit", () => release(path));
+        process.on("exit", () => release(path, held));
         return;
       }
       removeLeft(path, does, advice);
@@ -42,8 +45,9 @@ export function takeLock(path: string, does: string, advice: string): void {
   }
 }
 
-function release(path: string): void {
+function release(path: string, held: HeldFile): void {
   rmSync(path, { force: true });
+  held.release();
   try {
     rmdirSync(dirname(path));
   } catch {
@@ -65,12 +69,7 @@ function made(mine: string, path: string): boolean {
 /** Removes a stale lock, or throws if its holder is still running. */
 function removeLeft(path: string, does: string, advice: string): void {
   const holder = read(path);
-  if (isRunning(holder))
-    throw new RingtideError(
-      "DATA_DIR_IN_USE",
-      `process ${holder?.pid} ${does} (since ${holder?.startedAt}). ${advice}`,
-      { details: { ...holder } },
-    );
+  if (isRunning(holder)) throw inUse(holder, does, advice);
   // Another process may have taken the lock since the check, so move it aside and check it again.
   const moved = `${path}.left-${process.pid}`;
   try {
@@ -81,6 +80,12 @@ function removeLeft(path: string, does: string, advice: string): void {
   }
   if (isRunning(read(moved))) made(moved, path);
   rmSync(moved, { force: true });
+}
+
+function inUse(holder: Holder | undefined, does: string, advice: string): RingtideError {
+  const fact =
+    holder === undefined ? `another process ${does}` : `process ${holder.pid} ${does} (since ${holder.startedAt})`;
+  return new RingtideError("DATA_DIR_IN_USE", `${fact}. ${advice}`, { details: { ...holder } });
 }
 
 function isRunning(holder: Holder | undefined): holder is Holder {

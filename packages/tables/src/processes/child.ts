@@ -30,7 +30,12 @@ export class Child {
   constructor(options: ChildOptions) {
     const { name, program, nodeFlags, maxBytes, outOfMemoryMessage, logger } = options;
     const args = [...nodeFlags, fileURLToPath(program), String(process.pid), String(maxBytes)];
-    this.#process = spawn(process.execPath, args, { env: {}, stdio: ["ignore", "ignore", "pipe", "pipe"] });
+    // On Windows, the child of a gateway without a console would otherwise open a console window.
+    this.#process = spawn(process.execPath, args, {
+      env: {},
+      windowsHide: true,
+      stdio: ["ignore", "ignore", "pipe", "pipe"],
+    });
     this.#process.on("error", (error) => logger.error(`${name} process failed`, { error: error.message }));
     if (this.#process.pid === undefined)
       throw new SqlError(SqlState.systemError, `could not start the ${name} process; see the gateway's log`);
