@@ -53,6 +53,11 @@ describe("production code", () => {
     expect(production.filter((path) => MACHINE.test(codeOf(path)))).toEqual([]);
   });
 
+  it("writes data files without the functions whose results depend on the processor", () => {
+    const inexact = /\bMath\.(?:a?(?:sin|cos|tan)h?|atan2|cbrt|exp|expm1|hypot|log(?:1p|2|10)?|pow)\b/;
+    expect(paths("packages/{tsfile,engine}/src/**/*.ts").filter((path) => inexact.test(codeOf(path)))).toEqual([]);
+  });
+
   it("has no file above 800 lines", () => {
     const lines = (path: string) => read(path).trimEnd().split("\n").length;
     expect(paths("packages/*/src/**/*.{ts,tsx,css}").filter((path) => lines(path) > 800)).toEqual([]);

@@ -27,7 +27,8 @@ const MAX_DIGITS = 2 ** 51;
 const EXPONENT_SAMPLES = 32;
 /** The search ends after this many samples if at most one of them is a decimal. */
 const FIRST_SAMPLES = 8;
-const BITS_PER_DIGIT = Math.log2(10);
+/** The binary logarithm of 10. `Math.log2` may round differently on another processor. */
+const BITS_PER_DIGIT = 3.321928094887362;
 const PATCH_BITS = 80;
 
 const counts = new Int32Array(POWERS.length);

@@ -35,7 +35,7 @@ function buildDictionary(values: TextVector, numbers: Int32Array, isReadOnce: bo
   const count = values.offsets.length - 1;
   if (count < MIN_TEXTS) return undefined;
   const limit = count >>> 1;
-  const mask = 2 ** Math.ceil(Math.log2(count)) - 1;
+  const mask = -1 >>> Math.clz32(count - 1);
   table.fill(-1, 0, mask + 1);
   const rows = new Uint32Array(limit);
   let entries = 0;
