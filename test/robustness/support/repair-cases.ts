@@ -28,6 +28,7 @@ const ORDERED = "job.replace.after";
 const CASES: readonly (readonly [pattern: RegExp, how: RepairCase])[] = [
   [/^(job|install|repair(?!\.dir))\./, { ...REPAIRED, isAtEachPass: true }],
   [/^group\.dir\./, { ...REPAIRED, behind: "install.rename.after" }],
+  [/^file\.unlink\./, { ...REPAIRED, behind: "install.link.after" }],
   [/^repair\.dir\./, { ...REPAIRED, first: "repair.write.partial" }],
   [/^job\.replace\.after/, { ...REPAIRED, repair: "slow", isAtEachPass: true }],
   [/^job\./, { ...REPAIRED, dies: "asked" }],

@@ -84,10 +84,14 @@ export async function linkIncoming(disk: Disk, directory: string, from: string, 
 
 /** Renames an incoming file to its final name, replacing any existing file. Durable once the directory is synced. */
 export async function takeIncoming(disk: Disk, directory: string, file: FileIdentity): Promise<void> {
-  const incoming = `${directory}/${incomingName(file)}`;
-  await disk.rename(incoming, `${directory}/${file.name}`);
-  // If both names were hard links to the same file, the rename did nothing.
-  await disk.unlink(incoming);
+  const target = `${directory}/${file.name}`;
+  if ((await disk.stat(target)) !== undefined) {
+    // Windows does not rename over an open file. After a crash between the removal and the rename, `tidyDirectory`
+    // must find the incoming file.
+    await disk.syncDir(directory);
+    await disk.unlink(target);
+  }
+  await disk.rename(`${directory}/${incomingName(file)}`, target);
 }
 
 /**

@@ -86,7 +86,7 @@ const ROWS: readonly Row[] = [
   ["log.hardstate.sync.after", "formation election", "a durable vote that was not sent"],
 
   ["file.unlink.before", "load", "a leftover data file from an earlier attempt"],
-  ["file.unlink.after", "load", "a memtable being flushed, with no file and no leftover"],
+  ["file.unlink.after", "load repair", "no file: its memtable is being flushed, or its copy has an incoming name"],
   ["file.create.before", "load", "a memtable being flushed, without a file"],
   ["file.create.after", "load", "an empty data file under a temporary name"],
   ["file.write.before", "load", "an incomplete data file under a temporary name"],
@@ -184,7 +184,7 @@ const ROWS: readonly Row[] = [
   ["incoming.sync.after", "snapshot", "a durable incoming file"],
   ["incoming.dir.sync.before", "snapshot", "all incoming files, their names not synced"],
   ["incoming.dir.sync.after", "snapshot", "a complete incoming snapshot, and the replica as it was"],
-  ["install.unlink.before", "snapshot repair", "a checked file that is not linked yet, or has its name already"],
+  ["install.unlink.before", "snapshot repair", "a checked file that is not linked yet"],
   ["install.unlink.after", "snapshot repair", "the same, and nothing under its incoming name"],
   ["install.link.before", "snapshot repair", "a checked file that is not in the group's directory"],
   ["install.link.after", "snapshot repair", "an incoming file beside those of the old manifest, or the damaged one"],
