@@ -6,6 +6,7 @@ import { diskError } from "./disk-error.ts";
 import type { DiskStore } from "./disk-store.ts";
 import { OpenFile } from "./open-file.ts";
 import { SimDirectory } from "./sim-directory.ts";
+import { refusalOfName, refusalOfRemoval, refusalOfRename } from "./windows-rules.ts";
 
 /** The file systems of a machine. */
 export interface FileSystems {
@@ -43,8 +44,18 @@ export class SimDisk implements Disk {
     });
   }
 
+  /** Also ends the run, because a caller that retries or logs the error would hide that it never works on Windows. */
+  #refuseAsWindows(operation: string, path: string, reason: string | undefined): void {
+    if (reason === undefined) return;
+    this.#scheduler.onStep.push(() => {
+      throw new Error(`Windows refuses the ${operation} of ${path} by ${this.#owner.name}: ${reason}`);
+    });
+    throw diskError(operation, path, "EPERM");
+  }
+
   open(path: string, mode: OpenMode): Promise<OpenFile> {
     return this.#perform("open", path, (store) => {
+      if (mode === "create") this.#refuseAsWindows("creation", path, refusalOfName(store.tree, path));
       const file = mode === "create" ? store.create("open", path) : store.tree.file("open", path);
       return this.#opened(store, path, file, mode !== "read");
     });
@@ -64,6 +75,7 @@ export class SimDisk implements Disk {
     try {
       const file = await this.#perform("open", temporary, (store) => {
         const { tree } = store;
+        this.#refuseAsWindows("creation", temporary, refusalOfName(tree, temporary));
         const left = tree.find(temporary) === undefined ? undefined : tree.file("open", temporary);
         if (left !== undefined) store.resize(left, temporary, 0);
         return this.#opened(store, temporary, left ?? store.create("open", temporary), true);
@@ -83,11 +95,17 @@ export class SimDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#performWithin("rename", from, to, (store) => store.rename(from, to));
+    return this.#performWithin("rename", from, to, (store) => {
+      this.#refuseAsWindows("rename", `${from} to ${to}`, refusalOfRename(store.tree, from, to));
+      store.rename(from, to);
+    });
   }
 
   link(existing: string, added: string): Promise<void> {
-    return this.#performWithin("link", existing, added, (store) => store.tree.link(existing, added));
+    return this.#performWithin("link", existing, added, ({ tree }) => {
+      this.#refuseAsWindows("creation", added, refusalOfName(tree, added));
+      tree.link(existing, added);
+    });
   }
 
   unlink(path: string): Promise<void> {
@@ -98,11 +116,17 @@ export class SimDisk implements Disk {
   }
 
   mkdir(path: string): Promise<void> {
-    return this.#perform("mkdir", path, (store) => store.tree.mkdir(path));
+    return this.#perform("mkdir", path, ({ tree }) => {
+      this.#refuseAsWindows("creation", path, refusalOfName(tree, path));
+      tree.mkdir(path);
+    });
   }
 
   removeDir(path: string): Promise<void> {
-    return this.#perform("rm", path, (store) => store.released(...store.tree.removeDir(path)));
+    return this.#perform("rm", path, (store) => {
+      this.#refuseAsWindows("removal", path, refusalOfRemoval(store.tree, path));
+      store.released(...store.tree.removeDir(path));
+    });
   }
 
   list(path: string): Promise<string[]> {
