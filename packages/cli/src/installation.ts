@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 const isBundled = import.meta.filename.endsWith(".js");
@@ -20,6 +21,12 @@ export function hasPackage(name: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** The name of the archive with the engines of the tables gateway, if this installation comes from an archive. */
+export function tablesArchive(): string | undefined {
+  const file = `${HOME}/dist/tables-archive.txt`;
+  return existsSync(file) ? readFileSync(file, "utf8").trim() : undefined;
 }
 
 /** The weather measurements for the quickstart. */

@@ -10,7 +10,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, shellQuoted } from "@ringtide/common";
+import { requireServiceSupport } from "@ringtide/common/node";
 import { say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 
@@ -41,6 +42,7 @@ export const succeeds = (program: string, ...args: readonly string[]): boolean =
 
 /** Throws unless this process can install services, and these can run this installation. */
 export function requireSystemd(): void {
+  requireServiceSupport(HOME);
   if (!existsSync("/run/systemd/system"))
     throw new RingtideError("SETUP_FAILED", "this machine does not run systemd: use start-node.sh --single instead");
   if (process.getuid?.() !== 0) throw new RingtideError("SETUP_FAILED", "only root can install services: use sudo");
@@ -48,19 +50,26 @@ export function requireSystemd(): void {
   if (HIDDEN.test(own))
     throw new RingtideError(
       "SETUP_FAILED",
-      `services cannot read ${HOME}: install the package for all users, with npm install -g --prefix /usr/local`,
+      `services cannot read ${HOME}: unpack the archive in /opt, or use npm install -g --prefix /usr/local (see docs/install.md)`,
     );
   const found = SERVICE_PATH.map((directory) => `${directory}/ringtide`).find((path) => existsSync(path));
   if (found === undefined || realpathSync(found) !== own)
     throw new RingtideError(
       "SETUP_FAILED",
-      `systemd would find ${found ?? "no command ringtide"} instead of this installation: run ln -sf ${own} ${found ?? "/usr/local/bin/ringtide"}`,
+      `systemd would find ${found ?? "no command ringtide"} instead of this installation: run ln -sf ${shellQuoted(own)} ${found ?? "/usr/local/bin/ringtide"}`,
     );
 }
 
+/** Creates the user of a service if it is missing. Throws if that user cannot run this installation. */
 export function addSystemUser(name: string, home: string): void {
   const login = ["--home-dir", home, "--no-create-home", "--shell", "/usr/sbin/nologin"];
   if (!succeeds("id", name)) command("useradd", "--system", "--user-group", ...login, name);
+  // An archive that was unpacked without root's rights keeps the umask of its user.
+  if (!succeeds("runuser", "-u", name, "--", "test", "-x", `${HOME}/bin/ringtide`))
+    throw new RingtideError(
+      "SETUP_FAILED",
+      `the system user ${name} cannot read ${HOME}: run chmod -R a+rX ${shellQuoted(HOME)}, and check its parent directories`,
+    );
 }
 
 export function createUser(): void {

@@ -31,8 +31,8 @@ export async function setUpTables(flags: TablesFlags): Promise<void> {
   const files = filesDir && realPathOf(filesDir);
   if (files !== undefined) checkDirectory(files);
   const dropIn = dropInOf({ ...flags, files, "tls-ca": flags.tlsCa ?? process.env["RINGTIDE_TLS_CA"] });
-  requireEngines();
   requireSystemd();
+  requireEngines();
   addSystemUser(USER, "/nonexistent");
   if (files !== undefined && !succeeds("runuser", "-u", USER, "--", "ls", `${files}/.`))
     throw invalid(`the system user ${USER} cannot read ${files}: change its permissions, or choose another directory`);

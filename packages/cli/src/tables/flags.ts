@@ -1,12 +1,12 @@
 import { readFileSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { asRingtideError, parseAddress, RingtideError } from "@ringtide/common";
 import { machineMemory, nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import { SESSION_FLAGS } from "@ringtide/program";
 import { engineLimits, type GatewayOptions, MIN_ENGINE_BYTES } from "@ringtide/tables";
 import type { ArgumentsCamelCase, InferredOptionTypes } from "yargs";
-import { hasPackage } from "../installation.ts";
+import { HOME, hasPackage, tablesArchive } from "../installation.ts";
 
 export const TABLES_PORT = 15432;
 /** Begins the last line that the gateway prints when it starts. Its launchers wait for that line. */
@@ -90,8 +90,13 @@ function readCertificate({ listenCert, listenKey }: TablesFlags): GatewayOptions
 export function requireEngines(): void {
   const missing = ["@duckdb/node-api", "@electric-sql/pglite"].filter((name) => !hasPackage(name));
   if (missing.length === 0) return;
+  const archive = tablesArchive();
+  const remedy =
+    archive === undefined
+      ? "repeat Ringtide's npm install with --include=optional"
+      : `unpack ${archive} in ${dirname(HOME)}, over the first archive`;
   throw new RingtideError(
     "SETUP_FAILED",
-    `tables.sh needs ${missing.join(" and ")}, which this installation lacks: repeat Ringtide's npm install with --include=optional`,
+    `tables.sh needs ${missing.join(" and ")}, which this installation lacks: ${remedy}`,
   );
 }

@@ -18,6 +18,7 @@ export * from "./passwords.ts";
 export * from "./platform/detached.ts";
 export { absolutePath, fileUrlOf, pathOfFileUrl, requireLocalDirectory, withForwardSlashes } from "./platform/paths.ts";
 export * from "./platform/processes.ts";
+export * from "./platform/services.ts";
 export * from "./platform/signals.ts";
 export { lowerThreadPriority } from "./platform/thread-priority.ts";
 export * from "./random.ts";
