@@ -58,6 +58,12 @@ describe("production code", () => {
     expect(paths("packages/{tsfile,engine}/src/**/*.ts").filter((path) => inexact.test(codeOf(path)))).toEqual([]);
   });
 
+  it("asks for the operating system in one place", () => {
+    expect(paths("packages/*/src/**/*.ts").filter((path) => /\bprocess\.platform\b/.test(codeOf(path)))).toEqual([
+      "packages/common/src/node/platform/platform.ts",
+    ]);
+  });
+
   it("has no file above 800 lines", () => {
     const lines = (path: string) => read(path).trimEnd().split("\n").length;
     expect(paths("packages/*/src/**/*.{ts,tsx,css}").filter((path) => lines(path) > 800)).toEqual([]);

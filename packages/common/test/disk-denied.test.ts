@@ -20,14 +20,14 @@ it("distinguishes missing permission from a failing disk, and names user, operat
   expect(asDiskError(new Error("other")).code).toBe("INTERNAL");
 });
 
-it("does the same for the key-value store, which has only the system's text", () => {
+it("does the same for the key-value store, which has only the system's text", async () => {
   const failed = (text: string) =>
     kvError(
       "/data/kv",
       "open",
       Object.assign(new Error(`IO error: /data/kv/LOCK: ${text}`), { code: "LEVEL_IO_ERROR" }),
     );
-  expect(failed("Permission denied")).toMatchObject({ code: "DISK_DENIED" });
-  expect(failed("Read-only file system")).toMatchObject({ code: "DISK_DENIED" });
-  expect(failed("Input/output error")).toMatchObject({ code: "DISK_IO" });
+  expect(await failed("Permission denied")).toMatchObject({ code: "DISK_DENIED" });
+  expect(await failed("Read-only file system")).toMatchObject({ code: "DISK_DENIED" });
+  expect(await failed("Input/output error")).toMatchObject({ code: "DISK_IO" });
 });

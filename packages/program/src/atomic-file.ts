@@ -1,6 +1,6 @@
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { RingtideError } from "@ringtide/common";
-import { diskError } from "@ringtide/common/node";
+import { createDisk, diskError } from "@ringtide/common/node";
 
 export type Append = (content: string | Uint8Array) => Promise<void>;
 
@@ -20,7 +20,7 @@ export async function writeWhole<T>(path: string, fill: (append: Append) => Prom
   try {
     const result = await fill((content) => file.writeFile(content).catch(failed));
     await file.close().catch(failed);
-    await rename(newPath, path).catch(failed);
+    await createDisk().rename(newPath, path);
     return result;
   } catch (error) {
     await file.close();

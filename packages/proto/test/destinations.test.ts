@@ -34,6 +34,15 @@ it("puts a bare path into the default store", () => {
   ]);
 });
 
+it("takes a path with a drive letter as a directory, whatever the default store", () => {
+  const [lake = "", ...others] = ["C:\\my lake", "c:/my lake/", "file:///C:/my%20lake", "C:\\x\\..\\my lake"].map(
+    (place) => destinationUrl(withStore(place, "hdfs://nn")),
+  );
+  expect([lake, ...others]).toEqual(Array(4).fill("file:///C%3A/my%20lake"));
+  const outside = destinationUrl(withStore("C:\\my lake\\..\\Windows", "file://"));
+  expect(() => requireAllowedDestination(outside, [lake])).toThrow("outside the SyncTool's allowed destinations");
+});
+
 it("allows a destination and the paths below it, but not its siblings", () => {
   const allowed = ["file:///lake", "s3://bucket"];
   for (const place of ["file:///lake", "file:///lake/a", "s3://bucket/a"]) requireAllowedDestination(place, allowed);

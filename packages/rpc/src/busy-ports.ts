@@ -9,6 +9,7 @@ import { BlockList, type Server, type Socket } from "node:net";
 import { endianness } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, addressText, isUnspecified, RingtideError } from "@ringtide/common";
+import { hasProcFileSystem } from "@ringtide/common/node";
 
 /** On Linux, a closed connection holds its port for another 60 s (TIME_WAIT), and that timer may be 4 s late. */
 const MAX_WAIT_SECONDS = 70;
@@ -70,6 +71,7 @@ function listenError({ host, port }: Address, { code, message }: NodeJS.ErrnoExc
 
 /** Reads Linux's socket tables, because a test connection could disturb the other program. True on other systems. */
 async function mayHaveListener(ip: string, port: number): Promise<boolean> {
+  if (!hasProcFileSystem()) return true;
   const tables = await Promise.allSettled([readFile("/proc/net/tcp", "latin1"), readFile("/proc/net/tcp6", "latin1")]);
   const text = tables.map((table) => (table.status === "fulfilled" ? table.value : "")).join("");
   if (text === "") return true;

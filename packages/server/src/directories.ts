@@ -1,7 +1,14 @@
 import { existsSync, lstatSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
-import { absolutePath, checkWritable, isOtherDataDirectory, requireLocalDirectory } from "@ringtide/common/node";
+import { asRingtideError, type Config, type Disk, RingtideError } from "@ringtide/common";
+import {
+  absolutePath,
+  checkWritable,
+  isOtherDataDirectory,
+  prepareDataDirectory,
+  protectNewDirectory,
+  requireLocalDirectory,
+} from "@ringtide/common/node";
 
 interface Recorded {
   readonly hasCluster: boolean;
@@ -28,8 +35,8 @@ export function hasCluster(dataDirectory: string): boolean {
   return recordedIn(dataDirectory).hasCluster;
 }
 
-/** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
-export async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
+/** Checks and prepares the directories up front, so that a permission error shows before the node waits for the other seeds. */
+export async function checkDirectories(disk: Disk, home: string, { dataDirs, logDir }: Config): Promise<void> {
   const [first = "", ...others] = dataDirs.map((directory) => absolutePath(directory, home));
   for (const directory of [first, ...others]) requireLocalDirectory(directory, "data_dirs");
   if (logDir !== "") requireLocalDirectory(absolutePath(logDir, home), "log_dir");
@@ -52,6 +59,8 @@ export async function checkDirectories(home: string, { dataDirs, logDir }: Confi
       throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });
     }
   }
+  for (const directory of used.data_dirs) await prepareDataDirectory(disk, directory);
+  for (const directory of used.log_dir) await protectNewDirectory(absolutePath(directory, home));
 }
 
 function requireDirectoryOrNothing(path: string): void {

@@ -40,7 +40,7 @@ export interface NodeOptions {
    * Publishes and returns a key that the owner of the data directory may use as root's password. It is called when the
    * node has locked that directory, and before it checks any login.
    */
-  readonly issueOwnerKey?: () => string;
+  readonly issueOwnerKey?: () => string | Promise<string>;
   /** Reads the password to set for root if it has none. With it, the node never serves clients without passwords. */
   readonly firstPassword?: () => string;
   readonly onFatal: (error: Error) => void;

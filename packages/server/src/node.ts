@@ -82,7 +82,7 @@ export class Node {
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
-      sessions = openSessions(options, cluster, receivers, endpoints);
+      sessions = openSessions(options, cluster, receivers, endpoints, await options.issueOwnerKey?.());
       const writes = new WriteCheck(cluster, ports.clock, config);
       cluster.whileRunning(writes);
       readiness.serves({
@@ -126,10 +126,11 @@ function openReceivers({ config, ports, http, mailer, receivers }: NodeOptions, 
 }
 
 function openSessions(
-  { config, home, ports, parsing = ports.compute, passwords, audit, issueOwnerKey, reload }: NodeOptions,
+  { config, home, ports, parsing = ports.compute, passwords, audit, reload }: NodeOptions,
   cluster: RunningCluster,
   receivers: NodeReceivers,
   endpoints: Endpoints,
+  ownerKey: string | undefined,
 ): SessionService {
   const options: SessionServiceOptions = {
     cluster,
@@ -153,7 +154,7 @@ function openSessions(
     maxSessions: config.maxConcurrentClientNum,
     passwords,
     audit,
-    ownerKey: issueOwnerKey?.(),
+    ownerKey,
     receivers,
     translator: influxqlTranslator(cluster, ports.clock),
     loadConfiguration() {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { renameSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { type Config, endpointSettings, isUnspecified } from "@ringtide/common";
+import { type Config, type Disk, endpointSettings, isUnspecified } from "@ringtide/common";
 import type { OwnerEndpoint } from "@ringtide/proto";
 
 /* The files in the data directory with which its owner's programs find this node and authenticate. */
@@ -9,21 +9,21 @@ import type { OwnerEndpoint } from "@ringtide/proto";
 const KEY_BYTES = 32;
 
 /** Writes and returns a key that the owner of the data directory may use as root's password until the node restarts. */
-export function issueOwnerKey(dataDirectory: string): string {
+export async function issueOwnerKey(disk: Disk, dataDirectory: string): Promise<string> {
   const key = randomBytes(KEY_BYTES).toString("hex");
-  writePrivate(join(dataDirectory, "owner-key"), key);
+  await writePrivate(disk, join(dataDirectory, "owner-key"), key);
   return key;
 }
 
 /** Call this when all ports are open: `ringtide setup` takes the new file as the sign that the node has started. */
-export function writeOwnerEndpoint(dataDirectory: string, endpoint: OwnerEndpoint): void {
-  writePrivate(join(dataDirectory, "owner-door.json"), JSON.stringify(endpoint));
+export async function writeOwnerEndpoint(disk: Disk, dataDirectory: string, endpoint: OwnerEndpoint): Promise<void> {
+  await writePrivate(disk, join(dataDirectory, "owner-door.json"), JSON.stringify(endpoint));
 }
 
 /** The file is readable only by the owner, who can read the data anyway. */
-function writePrivate(path: string, text: string): void {
+async function writePrivate(disk: Disk, path: string, text: string): Promise<void> {
   writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  await disk.rename(`${path}.new`, path);
 }
 
 /** Returns how local programs reach the client port. Relative paths are resolved against `home`. */

@@ -46,6 +46,7 @@ import { consoleUrl } from "./console/files.ts";
 import { checkDirectories, hasCluster } from "./directories.ts";
 import { openEndpointRules } from "./endpoints/endpoint-rules.ts";
 import { RealSockets } from "./endpoints/sockets.ts";
+import { reportRetries } from "./file-retries.ts";
 import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
@@ -83,7 +84,7 @@ function exitCodeOf(error: RingtideError): number {
   return isFencedError(error) ? EXIT_FENCED : 1;
 }
 
-const MACHINE = { clock: systemClock, random: systemRandom, disk: createDisk(), openKv: openLevelKv };
+const MACHINE = { clock: systemClock, random: systemRandom, openKv: openLevelKv };
 
 async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const args = readArguments(argv);
@@ -103,7 +104,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
-  await checkDirectories(args.home, config);
+  await checkDirectories(disk, args.home, config);
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   // Otherwise the first statement would block the event loop, and with it the heartbeats.
@@ -124,7 +125,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: machineMemory().heapLimitBytes,
-    issueOwnerKey: () => issueOwnerKey(dataDirectory),
+    issueOwnerKey: () => issueOwnerKey(disk, dataDirectory),
     ...firstPassword,
     ...accessOptions(args.home, config, logger),
     onFatal: fail,
@@ -148,7 +149,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const { cluster } = await node;
   if (connections.openFiles !== undefined) connections.openFiles.nodeCount = () => cluster.members.length;
   giveUp?.cancel();
-  writeOwnerEndpoint(dataDirectory, ownerEndpoint(config, args.home));
+  await writeOwnerEndpoint(disk, dataDirectory, ownerEndpoint(config, args.home));
   warnWhenOpen(cluster, config, logger);
   releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);
@@ -162,16 +163,16 @@ async function openResources(
   home: string,
   environment: NetOptions,
 ): Promise<Pick<Ports, "net" | "disk"> & Pick<NodeOptions, "sockets" | "certificates" | "openFiles">> {
+  const disk = createDisk({ onRetried: reportRetries(environment) });
   const limit = openFileLimit();
-  const openFiles =
-    limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk: MACHINE.disk });
+  const openFiles = limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk });
   if (openFiles !== undefined)
     environment.logger.info("open file limit", { limit, maxClientConnections: openFiles.connections.limit() });
   const rules = await openEndpointRules(config, home, environment, openFiles?.connections);
   const sockets = new RealSockets(config, rules, environment);
   const fallbackProtocolOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
   const net = createNet({ ...environment, ...rules.net, fallbackProtocolOf });
-  return { net, disk: openFiles?.dataFiles.disk ?? MACHINE.disk, sockets, certificates: rules.certificates, openFiles };
+  return { net, disk: openFiles?.dataFiles.disk ?? disk, sockets, certificates: rules.certificates, openFiles };
 }
 
 /** Sets up what a running node reads again: its configuration and its receivers of alerts. */

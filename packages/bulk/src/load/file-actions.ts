@@ -1,7 +1,7 @@
 import { constants, copyFile } from "node:fs/promises";
 import { basename, dirname, relative } from "node:path";
 import { type Disk, makeDirectory } from "@ringtide/common";
-import { absolutePath, asDiskError } from "@ringtide/common/node";
+import { absolutePath, asDiskError, syncNeedsWriteAccess } from "@ringtide/common/node";
 
 /** The actions of IoTDB's load script for a file that has been processed. */
 export const ACTIONS = ["none", "mv", "cp", "delete"] as const;
@@ -42,6 +42,6 @@ async function copy(disk: Disk, from: string, to: string): Promise<void> {
   await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE).catch((error: unknown) => {
     throw asDiskError(error);
   });
-  const file = await disk.open(to, "read");
+  const file = await disk.open(to, syncNeedsWriteAccess() ? "readWrite" : "read");
   await file.datasync().finally(() => file.close());
 }

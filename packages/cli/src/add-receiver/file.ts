@@ -1,11 +1,11 @@
 /* Finds, reads and replaces a node's alert_receivers_file. */
 
 import { existsSync, lstatSync, readFileSync, statSync } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { asRingtideError } from "@ringtide/common";
-import { diskError, readConfigFiles } from "@ringtide/common/node";
+import { createDisk, diskError, protectFile, readConfigFiles } from "@ringtide/common/node";
 import { decodeReceivers, MAX_RECEIVERS_FILE_BYTES, parseReceivers } from "@ringtide/session";
 import { quickstartDirectory } from "../installation.ts";
 import { readState } from "../local-cluster/state.ts";
@@ -86,9 +86,10 @@ export async function writeText({ file, home }: Location, text: string): Promise
     try {
       if (isPrivate || process.getuid?.() === 0) await handle.chown(uid, gid);
       await handle.chmod(mode);
+      await protectFile(temporary);
       await handle.writeFile(text);
       await handle.sync();
-      await rename(temporary, file);
+      await createDisk().rename(temporary, file);
     } finally {
       await handle.close();
       await rm(temporary, { force: true });

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { asRingtideError, RingtideError } from "@ringtide/common";
-import { holdingClock } from "@ringtide/common/node";
+import { hasFileModes, holdingClock } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
 import { systemMailer } from "@ringtide/common/node/mail";
 import { print, runProgram } from "@ringtide/program";
@@ -22,7 +22,7 @@ async function run(argv: readonly string[]): Promise<void> {
   if (flags.test) await sendTest(name, { file, receivers });
   if (readText(location) !== before) throw invalid(`${file} has changed meanwhile: run the command again`);
   const { mode, uid, wasPublic } = await writeText(location, text);
-  const access = `mode ${mode.toString(8)}, user ID ${uid}`;
+  const access = hasFileModes() ? `mode ${mode.toString(8)}, user ID ${uid}` : "for its owner and administrators";
   print(`Saved the receiver ${name} in ${file} (${access}). A node that can read this file needs no restart.`);
   if (wasPublic)
     print("Other users can no longer read the file. If the node runs as another user, make that user its owner.");

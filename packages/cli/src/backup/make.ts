@@ -10,6 +10,7 @@ import {
   NODE_FLAGS,
   nodesToAsk,
   pathOfFileUrl,
+  protectNewDirectory,
   readCredentials,
   readTls,
   TLS_FLAGS,
@@ -73,6 +74,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
   // Without encryption, only file permissions protect the backup from other users of the machine.
   if (options.key === undefined) process.umask(process.umask(OTHERS) | OTHERS);
   if (url.startsWith("file:")) refuseDataDirectory(pathOfFileUrl(url));
+  if (url.startsWith("file:") && options.key === undefined) await protectNewDirectory(pathOfFileUrl(url));
   const beganMs = performance.now();
   const { backup, sent } = await makeBackup({
     ...{ ...options, ...credentials, addresses: nodesToAsk(flags), bytesPerSecond: flags.bytesPerSecond },

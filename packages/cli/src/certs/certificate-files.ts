@@ -1,9 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, open, readFile, rename } from "node:fs/promises";
+import { mkdir, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createAuthority, createCertificate, type Issued } from "@ringtide/certs";
 import { RingtideError } from "@ringtide/common";
+import { allowedFileName, createDisk, protectNewDirectory } from "@ringtide/common/node";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -28,6 +29,7 @@ export interface Made {
 
 /** Creates a certificate for each host, and the certificate authority if the directory has none. */
 export async function makeCertificates({ directory, hosts, days, nowMs }: Order): Promise<Made> {
+  await protectNewDirectory(directory);
   await mkdir(directory, { recursive: true });
   const fromMs = nowMs - HOUR_MS; // allows for clock skew between the nodes
   const isNewAuthority = !hasAuthority(directory);
@@ -41,7 +43,7 @@ export async function makeCertificates({ directory, hosts, days, nowMs }: Order)
     );
   // A certificate must not outlive its authority.
   const validDays = Math.min(days, (authorityEndsMs - fromMs) / DAY_MS);
-  const names = new Map(hosts.map((host) => [host, host.replaceAll(":", "-")]));
+  const names = new Map(hosts.map((host) => [host, allowedFileName(host.replaceAll(":", "-"))]));
   for (const [host, name] of names) {
     const all = [...new Set([host, ...LOCAL])];
     await write(directory, name, await createCertificate(authority, all, { fromMs, days: validDays }));
@@ -70,9 +72,7 @@ async function readAuthority(directory: string): Promise<Issued> {
 async function write(directory: string, name: string, { certificate, key }: Issued): Promise<void> {
   await replaceFile(join(directory, `${name}.key`), key, 0o600);
   await replaceFile(join(directory, `${name}.crt`), certificate, 0o644);
-  const entries = await open(directory);
-  await entries.sync();
-  await entries.close();
+  await createDisk().syncDir(directory);
 }
 
 /** Replaces a file atomically: a crash leaves either the old or the new content. */
@@ -86,5 +86,5 @@ async function replaceFile(path: string, text: string, mode: number): Promise<vo
   } finally {
     await file.close();
   }
-  await rename(temporary, path);
+  await createDisk().rename(temporary, path);
 }

@@ -9,7 +9,14 @@ import {
   parseFlags,
   shellQuoted,
 } from "@ringtide/common";
-import { absolutePath, createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
+import {
+  absolutePath,
+  createCompute,
+  createMetrics,
+  openLevelKv,
+  prepareDataDirectory,
+  readConfigFiles,
+} from "@ringtide/common/node";
 import { byteProgress, print, say } from "@ringtide/program";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 
@@ -69,6 +76,8 @@ export interface Chosen {
 /** Restores the node that will start with this configuration, and returns a summary line. */
 export async function restoreAs(chosen: Chosen, config: Config, home: string): Promise<string> {
   const place = placeOf(config, home);
+  for (const directory of [place.dataDirectory, ...place.otherDataDirectories])
+    await prepareDataDirectory(place.ports.disk, directory);
   const compute = createCompute({ threads: 1 });
   try {
     const options = { ...chosen, ...place, ports: { ...place.ports, compute }, config, progress: byteProgress() };

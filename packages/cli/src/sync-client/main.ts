@@ -5,6 +5,7 @@ import {
   asDiskError,
   createDisk,
   holdingClock,
+  protectNewDirectory,
   requireFirstDataDirectory,
   systemRandom,
   writeRunFile,
@@ -64,6 +65,8 @@ async function run(argv: readonly string[]): Promise<number> {
   const configured = settingsOf(args);
   const { dataDirectory, targetName } = configured;
   const { net, through } = openTargetNet(args.config, args.home);
+  // The lock would otherwise create the data directory of a node that has not started yet.
+  await protectNewDirectory(dataDirectory);
   const isAlone = lock(`${dataDirectory}/sync-client/${targetName}/lock`, args.verified !== undefined);
   writeRunFile(args.home, "sync-client", { centre: targetName });
   giveWay();

@@ -2,6 +2,8 @@ import { resolve } from "node:path";
 import { operate } from "@ringtide/client";
 import { addressText } from "@ringtide/common";
 import {
+  absolutePath,
+  allowedFileName,
   askInTurn,
   createDisk,
   createLogger,
@@ -53,6 +55,7 @@ const COMMIT_SHARE = 1 / 8;
 
 async function settingsOf(config: SyncToolConfig, home: string, environment: Environment): Promise<SyncToolSettings> {
   const defaultStore = await defaultStoreIn(environment);
+  const workName = allowedFileName(`${config["server.host"]}-${config["server.port"]}`);
   return {
     address: addressText({ host: config["server.host"], port: config["server.port"] }),
     nodes: config.nodes,
@@ -63,7 +66,7 @@ async function settingsOf(config: SyncToolConfig, home: string, environment: Env
     commitBytes: Math.floor(config.memoryLimitBytes * COMMIT_SHARE),
     groupValues: Math.floor(config.memoryLimitBytes / BYTES_A_GROUP_VALUE),
     // Only one process can bind the port, so the port also locks this directory.
-    workDirectory: resolve(home, config.workDir, `${config["server.host"]}-${config["server.port"]}`),
+    workDirectory: absolutePath(workName, absolutePath(config.workDir, home)),
     keepRemovedMs: config.keepRemovedDays * DAY_MS,
     tablePerMeasurement: config.tablePerMeasurement,
   };

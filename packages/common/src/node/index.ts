@@ -4,7 +4,7 @@ export * from "./compression.ts";
 export * from "./compute.ts";
 export * from "./config-files.ts";
 export * from "./credentials.ts";
-export { isOtherDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
+export { isOtherDataDirectory, prepareDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
 export * from "./disk.ts";
 export { asDiskError, diskError, NO_HARD_LINKS } from "./disk-errors.ts";
 export * from "./garbage-collection.ts";
@@ -16,11 +16,20 @@ export * from "./metrics.ts";
 export * from "./nodes-to-ask.ts";
 export * from "./passwords.ts";
 export * from "./platform/detached.ts";
-export { absolutePath, fileUrlOf, pathOfFileUrl, requireLocalDirectory, withForwardSlashes } from "./platform/paths.ts";
+export { hasFileModes, hasProcFileSystem, syncNeedsWriteAccess } from "./platform/files.ts";
+export {
+  absolutePath,
+  allowedFileName,
+  fileUrlOf,
+  pathOfFileUrl,
+  requireLocalDirectory,
+  withForwardSlashes,
+} from "./platform/paths.ts";
 export * from "./platform/processes.ts";
 export * from "./platform/services.ts";
 export * from "./platform/signals.ts";
 export { lowerThreadPriority } from "./platform/thread-priority.ts";
+export * from "./private-files.ts";
 export * from "./random.ts";
 export * from "./run-file.ts";
 export * from "./tls-flags.ts";

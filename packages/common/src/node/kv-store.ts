@@ -3,9 +3,12 @@ import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { Level, type Iterator as LevelIterator } from "level";
 import { hasCode, RingtideError } from "../errors.ts";
+import type { Disk } from "../ports/index.ts";
+import { createDisk, type DiskOptions } from "./disk.ts";
 import { guarded, spaceOf } from "./disk-errors.ts";
 import { checkStore } from "./kv-check.ts";
 import { kvError } from "./kv-errors.ts";
+import { hasDurableWrites } from "./platform/files.ts";
 
 /**
  * LevelDB creates and removes files while a check reads them, which can look like damage. Real damage is found in every
@@ -114,6 +117,8 @@ const ROOM_TO_OPEN_BYTES = 1024 * 1024;
  */
 export class KvStore {
   readonly #directory: string;
+  /** Set if LevelDB's fsync leaves data in the drive's cache. A sync of the directory flushes that cache. */
+  readonly #syncingDisk: Disk | undefined;
   #store: Store;
   /** True if the store must be reopened before the next write. */
   #isSpoiled = false;
@@ -128,8 +133,9 @@ export class KvStore {
   /** Damage that was found while the store was open. Nothing that the store returns can be trusted any more. */
   #damage: RingtideError | undefined;
 
-  private constructor(directory: string, store: Store, checkEveryMs: number) {
+  private constructor(directory: string, store: Store, checkEveryMs: number, options: DiskOptions) {
     this.#directory = directory;
+    this.#syncingDisk = hasDurableWrites(options.platform) ? undefined : createDisk(options);
     this.#store = store;
     this.#watch = new KvWatch(directory, checkEveryMs, (damage) => {
       if (this.#isSpoiled || this.#isDown) return; // opening the store checks it
@@ -138,8 +144,8 @@ export class KvStore {
     });
   }
 
-  static async open(directory: string, checkEveryMs: number): Promise<KvStore> {
-    return new KvStore(directory, await openStore(directory), checkEveryMs);
+  static async open(directory: string, checkEveryMs: number, options: DiskOptions): Promise<KvStore> {
+    return new KvStore(directory, await openStore(directory), checkEveryMs, options);
   }
 
   async get(key: Bytes): Promise<Bytes | undefined> {
@@ -181,6 +187,7 @@ export class KvStore {
     if (this.#isSpoiled) await this.#reopen();
     try {
       await this.#guarded("write", () => writeInTurns(this.#store, operations, sync));
+      if (sync && this.#syncingDisk !== undefined) await this.#syncingDisk.syncDir(this.#directory);
     } catch (error) {
       if (hasCode(error, "DISK_FULL")) this.#isSpoiled = true;
       else if (hasCode(error, "DISK_IO", "DISK_DENIED", "DISK_CORRUPT")) this.#failure = error;
@@ -242,7 +249,7 @@ export class KvStore {
     try {
       return await run();
     } catch (error) {
-      throw kvError(this.#directory, operation, error);
+      throw await kvError(this.#directory, operation, error);
     }
   }
 }
@@ -277,7 +284,7 @@ async function openStore(directory: string): Promise<Store> {
   try {
     await store.open();
   } catch (error) {
-    throw kvError(directory, "open", error);
+    throw await kvError(directory, "open", error);
   }
   return store;
 }
@@ -296,7 +303,7 @@ async function refuseIfOpen(directory: string): Promise<void> {
   try {
     await probe.open();
   } catch (error) {
-    const known = kvError(directory, "open", error);
+    const known = await kvError(directory, "open", error);
     if (hasCode(known, "DATA_DIR_IN_USE")) throw known;
   } finally {
     await probe.close();

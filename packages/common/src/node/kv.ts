@@ -1,6 +1,7 @@
 import { crc32c, equalBytes, utf8Bytes } from "../bytes.ts";
 import { assert, RingtideError } from "../errors.ts";
 import type { Kv, KvChange, KvRange } from "../ports/index.ts";
+import type { DiskOptions } from "./disk.ts";
 import { kvError } from "./kv-errors.ts";
 import { KvStore, type StoreIterator, type StoreOperation } from "./kv-store.ts";
 import { type Batch, WriteQueue } from "./kv-writes.ts";
@@ -61,8 +62,12 @@ const CHECK_INTERVAL_MS = 3_600_000;
  * Opens a LevelDB store in a directory. Each value has a checksum of its key and itself. The whole store is checked
  * before it opens, and regularly while it is open. After damage was found, every call fails with DISK_CORRUPT.
  */
-export async function openLevelKv(directory: string, checkEveryMs = CHECK_INTERVAL_MS): Promise<Kv> {
-  const kv = new LevelKv(await KvStore.open(directory, checkEveryMs), directory);
+export async function openLevelKv(
+  directory: string,
+  checkEveryMs = CHECK_INTERVAL_MS,
+  options: DiskOptions = {},
+): Promise<Kv> {
+  const kv = new LevelKv(await KvStore.open(directory, checkEveryMs, options), directory);
   try {
     await kv.checkFormat();
   } catch (error) {
@@ -145,7 +150,7 @@ class LevelKv implements Kv {
     try {
       return await iterator.nextv(READ_AHEAD_ENTRIES);
     } catch (error) {
-      throw kvError(this.#directory, "read", error);
+      throw await kvError(this.#directory, "read", error);
     }
   }
 

@@ -1,6 +1,7 @@
 import { realpath } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type Disk, type Precision, RingtideError, readTextIfThere } from "@ringtide/common";
+import { absolutePath } from "@ringtide/common/node";
 
 /** The settings of the IoTDB server that wrote a data directory. */
 interface Settings {
@@ -45,15 +46,15 @@ export async function findFiles(disk: Disk, sources: readonly string[]): Promise
     const stat = await disk.stat(source);
     if (stat === undefined) throw new RingtideError("DISK_NOT_FOUND", `${source} does not exist`);
     const found = stat.isDirectory
-      ? await below(disk, resolve(source), 0)
-      : [[resolve(source), stat.sizeBytes] as const];
+      ? await below(disk, absolutePath(source), 0)
+      : [[absolutePath(source), stat.sizeBytes] as const];
     if (found.length === 0) throw new RingtideError("DISK_NOT_FOUND", `${source} contains no .tsfile files`);
     for (const [path, sizeBytes] of found) sizes.set(path, sizeBytes);
   }
   const settings = new Map<string | undefined, Settings>();
   const ranked: { readonly file: FoundFile; readonly rank: string }[] = [];
   for (const [path, sizeBytes] of sizes) {
-    const target = await realpath(path);
+    const target = absolutePath(await realpath(path));
     const place = SPACE.test(path) ? path : target;
     const [, top, , database] = SPACE.exec(place) ?? [];
     if (top !== undefined && !settings.has(top)) settings.set(top, await settingsAt(disk, top));
@@ -74,7 +75,7 @@ async function below(disk: Disk, directory: string, depth: number): Promise<(rea
     throw new RingtideError("DISK_IO", `${directory} is nested too deeply: check for a cycle of symbolic links`);
   const found: (readonly [string, number])[][] = [];
   for (const name of await disk.list(directory)) {
-    const path = join(directory, name);
+    const path = absolutePath(name, directory);
     const stat = await disk.stat(path);
     if (stat?.isDirectory === true) {
       if (!WITH_LINKS.has(name) || !(await hasSpaces(disk, directory))) found.push(await below(disk, path, depth + 1));

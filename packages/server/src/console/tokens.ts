@@ -1,7 +1,7 @@
 /* The console's logins. They are saved, so that an open page continues after its node has restarted. */
 
 import { createHash } from "node:crypto";
-import { rename, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { asRingtideError, type Clock, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
@@ -114,17 +114,18 @@ export class Tokens {
     this.#isSaveQueued = true;
     this.#saved = this.#saved.then(async () => {
       this.#isSaveQueued = false;
+      const disk = createDisk();
       try {
         await writeFile(`${this.#path}.new`, sealedJson({ logins: [...logins] }), { mode: 0o600, flush: true });
-        await rename(`${this.#path}.new`, this.#path);
+        await disk.rename(`${this.#path}.new`, this.#path);
         // Otherwise a power failure could undo a logout.
-        await createDisk().syncDir(dirname(this.#path));
+        await disk.syncDir(dirname(this.#path));
       } catch (error) {
         this.#warn("failed to save the console logins: they end when this node stops", error);
         // The old file would bring revoked logins back.
-        await rm(this.#path, { force: true }).catch((thrown: unknown) =>
-          this.#warn("failed to remove the outdated console logins", thrown),
-        );
+        await disk
+          .unlink(this.#path)
+          .catch((thrown: unknown) => this.#warn("failed to remove the outdated console logins", thrown));
       }
     });
     return this.#saved;

@@ -1,7 +1,8 @@
-import { type DiskFile, isForbiddenOnWindows, RingtideError } from "@ringtide/common";
+import { type DiskFile, RingtideError } from "@ringtide/common";
 import { SchemaLogWriter } from "@ringtide/iotdb-files";
 import type { SessionServiceOptions } from "../options.ts";
 import type { SearchOptions } from "../templates/search.ts";
+import { confinedDirectory } from "./directory.ts";
 import { logSchema } from "./schema-log.ts";
 
 type Options = SearchOptions & Pick<SessionServiceOptions, "disk" | "schemaExportDirectory">;
@@ -12,8 +13,6 @@ const FILES = [
   ["log", "mlog.bin"],
 ] as const;
 const PARTIAL = ".partial";
-/** A drive, or the first slash of a network share. An absolute path begins with these only on Windows. */
-const WINDOWS_ROOT = /^(?:[a-z]:|\/)(?=\/)/i;
 
 const CHANGES: Readonly<Record<keyof SchemaLogWriter["changed"], string>> = {
   types: "have a type that IoTDB 0.13 lacks, and were written as INT32 (DATE), INT64 (TIMESTAMP) or TEXT",
@@ -34,7 +33,7 @@ export class SchemaExport {
 
   /** Returns the number of series. Never overwrites a file, and leaves none behind on failure. */
   async write(given: string): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
-    const directory = this.#confined(given);
+    const directory = confinedDirectory(given, this.#options.schemaExportDirectory);
     if (this.#isRunning)
       throw new RingtideError("OVERLOADED", "this node is already exporting the schema: retry when that has finished");
     this.#isRunning = true;
@@ -50,25 +49,6 @@ export class SchemaExport {
     } finally {
       this.#isRunning = false;
     }
-  }
-
-  /** Resolves the directory. The client chooses it, so it must not escape `schema_export_dir`. */
-  #confined(given: string): string {
-    const isWindows = WINDOWS_ROOT.test(this.#options.schemaExportDirectory);
-    const allowed = normalized(this.#options.schemaExportDirectory, isWindows);
-    const path = isWindows ? given.replaceAll("\\", "/") : given;
-    const isAbsolute = path.startsWith("/") || (isWindows && WINDOWS_ROOT.test(path));
-    const directory = normalized(isAbsolute ? path : `${allowed}/${path}`, isWindows);
-    if (/\p{Cc}/u.test(given))
-      throw new RingtideError("SQL_SEMANTIC", "the directory name contains a control character");
-    if (!`${directory}/`.startsWith(`${allowed}/`))
-      throw new RingtideError(
-        "NO_PERMISSION",
-        `EXPORT SCHEMA writes only at or below ${allowed}, not to ${directory}: give a relative path such as 'today', or set schema_export_dir`,
-      );
-    const forbidden = isWindows ? directory.slice(allowed.length).split("/").find(isForbiddenOnWindows) : undefined;
-    if (forbidden === undefined) return directory;
-    throw new RingtideError("SQL_SEMANTIC", `Windows does not allow the directory name '${forbidden}': choose another`);
   }
 
   async #prepare(directory: string): Promise<void> {
@@ -111,15 +91,4 @@ export class SchemaExport {
       for (const { file, path } of files) await file.close().finally(() => disk.unlink(path + PARTIAL));
     }
   }
-}
-
-/** Removes `.`, `..` and empty components from an absolute path. */
-function normalized(path: string, isWindows: boolean): string {
-  const root = (isWindows && WINDOWS_ROOT.exec(path)?.[0]) || "";
-  const names: string[] = [];
-  for (const name of path.slice(root.length).split("/")) {
-    if (name === "..") names.pop();
-    else if (name !== "" && name !== ".") names.push(name);
-  }
-  return root.toUpperCase() + names.map((name) => `/${name}`).join("");
 }

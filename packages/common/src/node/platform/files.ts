@@ -91,6 +91,14 @@ async function retry<T>(
   }
 }
 
+/**
+ * True if a node refuses to start without hard links. On other platforms, released versions start there, and only the
+ * operations that need a link fail.
+ */
+export function requiresHardLinksAtStart(platform: Platform = PLATFORM): boolean {
+  return platform === "windows";
+}
+
 /** False if a mode such as 0600 has no effect. A new file then inherits the access list of its directory. */
 export function hasFileModes(platform: Platform = PLATFORM): boolean {
   return platform !== "windows";

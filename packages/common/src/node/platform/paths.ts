@@ -6,6 +6,7 @@
 import { posix, win32 } from "node:path";
 import { fileURLToPath } from "node:url";
 import { RingtideError } from "../../errors.ts";
+import { isForbiddenOnWindows } from "../../file-names.ts";
 import { PLATFORM, type Platform } from "./platform.ts";
 
 /** Outside Windows, a backslash is an ordinary character of a name. */
@@ -17,6 +18,13 @@ export function withForwardSlashes(path: string, platform: Platform = PLATFORM):
 export function absolutePath(path: string, base = ".", platform: Platform = PLATFORM): string {
   if (platform !== "windows") return posix.resolve(base, path);
   return withForwardSlashes(win32.resolve(base, path), platform).replace(/^[a-z]:/, (drive) => drive.toUpperCase());
+}
+
+/** Changes a name that the platform does not allow for a file, such as an IPv6 address or the host `aux.example.com`. */
+export function allowedFileName(name: string, platform: Platform = PLATFORM): string {
+  if (platform !== "windows" || !isForbiddenOnWindows(name)) return name;
+  // The prefix ends the special meaning of a device's name.
+  return `_${name.replaceAll(/[^\w.-]|\.$/g, "_")}`;
 }
 
 /** The URL of a result of `absolutePath`. Only on Windows can that begin with a drive letter or a server. */
