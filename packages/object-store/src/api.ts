@@ -71,6 +71,17 @@ export async function readWhole(
 
 const PROBE = "ringtide-probe";
 
+/** True if names that differ only in case are one object, as usually on Windows and macOS. `id` must be unique. */
+export async function ignoresCase(store: ObjectStore, id: string): Promise<boolean> {
+  const name = `${PROBE}-${checkedName(id)}`;
+  await store.create(name, new TextEncoder().encode(`${id}\n`));
+  try {
+    return (await store.read(name.toUpperCase(), 0, 1)) !== undefined;
+  } finally {
+    await store.remove(name);
+  }
+}
+
 /**
  * Checks that a store supports conditional writes (create only if absent). Some stores ignore the condition, which
  * would let two writers overwrite each other. `id` must be unique.

@@ -1,6 +1,7 @@
 export {
   type BrowsableStore,
   type Content,
+  ignoresCase,
   isSafeName,
   type ObjectStore,
   readWhole,

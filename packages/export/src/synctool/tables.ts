@@ -1,4 +1,4 @@
-import { isPrefixPath, murmur3, PathPattern, type Precision, RingtideError } from "@ringtide/common";
+import { isPrefixPath, PathPattern, type Precision, RingtideError } from "@ringtide/common";
 import { isSamePosition } from "@ringtide/engine";
 import { type BrowsableStore, isSafeName } from "@ringtide/object-store";
 import {
@@ -11,9 +11,10 @@ import {
   type TableProgress,
 } from "@ringtide/proto";
 import { isSeriesTable, seriesTableOf } from "../series-table.ts";
-import { TableExport, type TableExportOptions } from "../table/table-export.ts";
+import type { TableExport, TableExportOptions } from "../table/table-export.ts";
 import { type Reached, reachedIn, rowCounterOf } from "./feed-positions.ts";
 import { storageGroupAt } from "./find-tables.ts";
+import { mayBeNear, TableFolders } from "./folders.ts";
 import { Layout } from "./layout.ts";
 import type { LayoutSettings } from "./ports.ts";
 
@@ -46,26 +47,8 @@ export class FeedBroken extends RingtideError {
 
 /** The state of two tables each for this many storage groups fits in memory. */
 const MAX_STORAGE_GROUPS = 1000;
-const MAX_FOLDER_LENGTH = 200;
 const SHOWN_RENAMED = 100;
 const NOTED_ID_LENGTH = 8;
-
-/** Returns the directory of a storage group's table. No `..`, `/` or `%` from a user reaches the path. */
-function folderOf(storageGroup: string): string {
-  const safe = safePartOf(storageGroup);
-  if (safe === storageGroup) return safe;
-  return `${safe}-${[0, 1].map((seed) => (murmur3(storageGroup, seed) >>> 0).toString(16).padStart(8, "0")).join("")}`;
-}
-
-function safePartOf(name: string): string {
-  return name.replaceAll(/[^\w.-]/g, "_").slice(0, MAX_FOLDER_LENGTH);
-}
-
-/** Returns false if the directory's name shows that its table is neither above nor below the path. */
-function mayBeNear(folder: string, path: string): boolean {
-  const name = folder.replace(/-[\da-f]{16}$/, "");
-  return [path, seriesTableOf(path)].map(safePartOf).some((near) => name.startsWith(near) || near.startsWith(name));
-}
 
 /**
  * The tables of a task. Every existing table is read before a group is asked for a range, so any later commit by
@@ -76,6 +59,7 @@ export class Tables {
   deletedValues = 0;
   readonly layout: Layout;
   readonly #options: TablesOptions;
+  readonly #folders: TableFolders;
   readonly #open = new Map<string, TableExport>();
   /** Includes dropped storage groups. */
   readonly #names = new Set<string>();
@@ -87,6 +71,7 @@ export class Tables {
 
   constructor(options: TablesOptions) {
     this.#options = options;
+    this.#folders = new TableFolders(options);
     this.layout = new Layout(this, options);
   }
 
@@ -135,7 +120,7 @@ export class Tables {
    */
   async #search(prefix: string): Promise<void> {
     const { store, logger, clusterUuid: cluster, task } = this.#options;
-    const known = new Set(Array.from(this.#names, folderOf));
+    const known = new Set(Array.from(this.#names, (name) => this.#folders.folderOf(name)));
     const splitNames = this.#existing().flatMap(([name, { isSplit }]) => (isSplit ? [name] : []));
     for (const folder of await store.folders()) {
       if (known.has(folder) || !isSafeName(folder) || !mayBeNear(folder, prefix)) continue;
@@ -144,10 +129,11 @@ export class Tables {
         return;
       }
       const name = await storageGroupAt({ ...this.#options, folder }, { cluster, path: exportScope(task.path) });
-      // A copy of a table under another name does not belong to the task.
-      if (name === undefined || folderOf(name) !== folder) continue;
+      // If the usual directory has the table too, this one is a copy.
+      if (name === undefined || (this.#open.get(name)?.version ?? -1) >= 0) continue;
+      if (!this.#folders.adopt(name, folder)) continue;
+      if (!this.#names.has(name) && !splitNames.some((parent) => name.startsWith(`${parent}.`))) this.#foundCount++;
       this.#names.add(name);
-      if (!splitNames.some((parent) => name.startsWith(`${parent}.`))) this.#foundCount++;
       await this.#read(name);
     }
   }
@@ -176,7 +162,7 @@ export class Tables {
         `${task.path} has more than ${MAX_STORAGE_GROUPS} databases or needs more than ${2 * MAX_STORAGE_GROUPS} tables: split it into several tasks with narrower paths`,
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name, isArchive: task.isArchive };
-    const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });
+    const table = await this.#folders.open(owner);
     const had = this.#had.get(name);
     if (had !== undefined && !hasKept(table, had)) throw lost(table);
     this.#names.add(name);

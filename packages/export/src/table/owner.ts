@@ -53,12 +53,12 @@ export function storageGroupIn(
   metaData: MetaData | undefined,
   owner: Omit<TableOwner, "storageGroup">,
 ): string | undefined {
-  const {
-    "ringtide.cluster": cluster,
-    "ringtide.path": path,
-    "ringtide.storageGroup": of,
-  } = metaData?.configuration ?? {};
-  if (cluster !== owner.cluster || path !== owner.path) return undefined;
+  const { "ringtide.cluster": cluster, "ringtide.path": path } = metaData?.configuration ?? {};
+  return cluster === owner.cluster && path === owner.path ? holderOf(metaData) : undefined;
+}
+
+function holderOf(metaData: MetaData | undefined): string | undefined {
+  const of = metaData?.configuration["ringtide.storageGroup"];
   return isSplitTable(metaData) ? of?.slice(0, -SPLIT_SUFFIX.length) : of;
 }
 
@@ -82,13 +82,19 @@ export function isArchiveTable({ configuration }: MetaData): boolean {
   return configuration[ARCHIVE] === "true";
 }
 
-/** Throws EXPORT_REFUSED unless the directory holds this owner's table, or only files of a failed first commit. */
+/**
+ * Throws EXPORT_REFUSED unless the directory holds this owner's table, or only files of a failed first commit. The
+ * error's `holder` is the storage group of the table that is there.
+ */
 export async function requireOwn(
   { store, folder, owner }: { readonly store: ObjectStore; readonly folder: string; readonly owner: TableOwner },
   metaData: MetaData | undefined,
 ): Promise<void> {
+  const holder = holderOf(metaData);
   const refused = (what: string) =>
-    new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: use another destination`);
+    new RingtideError("EXPORT_REFUSED", `${store.url}/${folder} ${what}: use another destination`, {
+      details: { holder },
+    });
   if (metaData === undefined) {
     for await (const { name } of store.list(folder))
       if (writerOf(name.slice(folder.length + 1)) === undefined && !UNFINISHED_COMMIT.test(name))
