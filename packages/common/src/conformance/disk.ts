@@ -175,9 +175,9 @@ function directories(given: () => DiskFixture): void {
 
   it("lists names in the order of code units", async () => {
     const { disk, directory } = given();
-    for (const name of ["b", "a", "C", "10", "9", "é"]) await disk.replaceFile(`${directory}/${name}`, utf8Bytes(""));
+    for (const name of ["b", "a", "D", "10", "9", "é"]) await disk.replaceFile(`${directory}/${name}`, utf8Bytes(""));
     await disk.mkdir(`${directory}/c`);
-    expect(await disk.list(directory)).toEqual(["10", "9", "B", "a", "b", "c", "é"]);
+    expect(await disk.list(directory)).toEqual(["10", "9", "D", "a", "b", "c", "é"]);
     await expectCode(disk.list(`${directory}/none`), "DISK_NOT_FOUND");
   });
 
