@@ -14,8 +14,8 @@ const NATIVE = ["classic-level", "@node-rs/crc32"];
 /** The node and the client library of a release. In `directory`, `@ringtide/client` resolves to that library. */
 export class ReleasedPrograms {
   readonly directory = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  /** The node program, which takes the arguments of start-node.sh. */
-  readonly node = `${this.directory}/node.js`;
+  /** The node program, which takes the arguments of start-node.sh. The stop scripts recognize it by this path. */
+  readonly node = `${this.directory}/dist/programs/node.js`;
   readonly conf: string;
   readonly release: Release;
 
@@ -27,6 +27,7 @@ export class ReleasedPrograms {
     writeFileSync(`${this.directory}/package.json`, '{ "type": "module" }');
     writeFileSync(`${client}/package.json`, '{ "type": "module", "exports": "./index.js" }');
     writeFileSync(`${client}/index.js`, readCompressed(`${VERSIONS}/${version}/client.js.br`));
+    mkdirSync(dirname(this.node), { recursive: true });
     writeFileSync(this.node, readCompressed(`${VERSIONS}/${version}/node.js.br`));
     for (const name of NATIVE) {
       const link = `${this.directory}/node_modules/${name}`;
