@@ -7,7 +7,7 @@ import { bundleConsole } from "./console.ts";
 import { writeLicenses } from "./licenses.ts";
 
 const PROGRAMS = join(DIST, "programs");
-/** stop-node.sh recognizes a node by the end of this path, and `installation.ts` a checkout. */
+/** `installation.ts` and the launcher recognize a checkout by this path. */
 const CHECKOUT_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
 /** The entry points: the launcher, the programs, and the modules that threads and child processes load. */

@@ -3,11 +3,12 @@ import { resolve } from "node:path";
 
 const isBundled = import.meta.filename.endsWith(".js");
 /** The installed package has its bundles in `dist/programs`, and a checkout in `.tsbuild/dist/programs`. */
-const isInstalled = isBundled && !import.meta.dirname.endsWith("/.tsbuild/dist/programs");
+const isInstalled = isBundled && !import.meta.url.includes("/.tsbuild/dist/programs/");
 
 /** The root of the checkout or of the installed package. Both have `bin` and `conf`. */
 export const HOME = resolve(import.meta.dirname, isInstalled ? "../.." : "../../..");
 
+export const LAUNCHER = isBundled ? `${import.meta.dirname}/ringtide.js` : `${HOME}/scripts/launcher.ts`;
 export const NODE_PROGRAM = isBundled ? `${import.meta.dirname}/node.js` : `${HOME}/packages/server/src/main.ts`;
 export const TABLES_PROGRAM = isBundled
   ? `${import.meta.dirname}/tables.js`

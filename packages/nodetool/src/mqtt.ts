@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { type MqttPreview, type MqttRule, type MqttRuleChange, operate } from "@ringtide/client";
-import { counted, printable, RingtideError, shellQuoted } from "@ringtide/common";
+import { counted, printable, RingtideError } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { Arguments, Command } from "./command.ts";
 import { wrapped } from "./text.ts";
 

@@ -1,5 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
+import { pagerSupport } from "@ringtide/common/node";
 import { type Answer, interruption } from "./answer.ts";
 import { out } from "./output.ts";
 import { widthOf } from "./width.ts";
@@ -11,8 +12,7 @@ import { widthOf } from "./width.ts";
 const LESS = "-KXMB -b65536";
 /** More than the pipe to a pager can hold: once this much has been written, the pager is certainly reading. */
 const CHARACTERS_KEPT = 1024 * 1024;
-/** Exit codes of `sh` when it cannot run a command. */
-const NOT_RUN: readonly (number | null)[] = [126, 127];
+const SYSTEM = pagerSupport();
 /** The lines below a result: the row count and the prompt. */
 const ROWS_BELOW = 2;
 
@@ -24,9 +24,9 @@ export interface Screen {
   takeBack(): void;
 }
 
-/** Returns the pager command, or undefined if the user has disabled paging with an empty $PAGER. */
+/** Returns the pager command, or undefined if $PAGER is empty, or is not set and the system has no pager. */
 export function pagerCommand(environment: NodeJS.ProcessEnv): string | undefined {
-  const command = environment["PAGER"] ?? "less";
+  const command = environment["PAGER"] ?? SYSTEM.defaultCommand;
   return command.trim() === "" ? undefined : command;
 }
 
@@ -87,21 +87,20 @@ export class PagedAnswer implements Answer {
     const ignore = () => undefined; // Ctrl-C is meant for the pager
     process.on("SIGINT", ignore);
     this.#screen.release();
-    // Without the trap, Ctrl-C would end sh, while a pager that ignores it still used the terminal.
-    this.#pager = spawn("sh", ["-c", `trap : INT; ${this.#command}`], {
+    this.#pager = SYSTEM.start(this.#command, {
       stdio: ["pipe", "inherit", "inherit"],
       env: { LESS, LESSCHARSET: "utf-8", ...process.env },
     });
     // The pager may end before it has read everything.
     this.#pager.stdin?.on("error", () => undefined);
-    const code = await once(this.#pager, "close").then(
-      ([code]) => code as number | null,
-      () => NOT_RUN[0] ?? null,
+    const hasRun = await once(this.#pager, "close").then(
+      ([code]) => !SYSTEM.notRunCodes.includes(code),
+      () => false,
     );
     this.#pager = undefined;
     this.#screen.takeBack();
     process.off("SIGINT", ignore);
-    if (this.#kept !== undefined && NOT_RUN.includes(code)) return this.#printKept();
+    if (this.#kept !== undefined && !hasRun) return this.#printKept();
     this.#left.abort(interruption());
   }
 

@@ -16,7 +16,7 @@ const hasCurl = spawnSync("curl", ["--version"]).status === 0;
 
 /** Runs a `curl` line in a shell, and returns its output. Without curl, sends the same request with `fetch`. */
 async function runAsPrinted(line: string): Promise<string> {
-  const [, url = "", body = ""] = /^ {2}curl '(.+)' -d '(.+)'$/.exec(line) ?? expect.fail(`not a curl line: ${line}`);
+  const [, url = "", body = ""] = /^ {2}curl "(.+)" -d "(.+)"$/.exec(line) ?? expect.fail(`not a curl line: ${line}`);
   if (hasCurl)
     return execFileSync("sh", ["-c", line], { encoding: "utf8", stdio: "pipe", env: { PATH: process.env["PATH"] } });
   console.warn("SKIPPED: the quickstart's line in a shell, because curl is not on the PATH. Using fetch instead.");

@@ -1,7 +1,14 @@
 import { mkdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { bytesText, counted, RingtideError, shellQuoted } from "@ringtide/common";
-import { absolutePath, asDiskError, explainRefusal, pathOfFileUrl, readCredentials } from "@ringtide/common/node";
+import { bytesText, counted, RingtideError } from "@ringtide/common";
+import {
+  absolutePath,
+  asDiskError,
+  explainRefusal,
+  pathOfFileUrl,
+  readCredentials,
+  shellQuoted,
+} from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
 import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
 import { destinationUrl, requireArchives, withStore } from "@ringtide/proto";

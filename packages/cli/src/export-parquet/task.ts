@@ -1,4 +1,5 @@
-import { RingtideError, shellQuoted } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { type CreatedExport, type ExportDefinition, type ExportsReport, exportScope } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
 import type { Flags } from "./flags.ts";

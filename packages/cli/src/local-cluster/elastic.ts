@@ -1,9 +1,8 @@
-import { rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseAddress, type StatusReport } from "@ringtide/client";
 import { hasCode, RingtideError } from "@ringtide/common";
 import { removeNode as removeFromCluster } from "../remove-node/remove-node.ts";
-import { newNode, nodeDirectory, READY_MS, STOP_MS, startNode } from "./local-cluster.ts";
+import { newNode, READY_MS, removeNodeDirectory, STOP_MS, startNode } from "./local-cluster.ts";
 import { accessTo, statusOf } from "./owner-connection.ts";
 import { choosePorts } from "./ports.ts";
 import { endNode, isNodeRunning } from "./processes.ts";
@@ -79,7 +78,7 @@ export async function removeNode(
   const nodes = current.nodes.filter((other) => other.number !== number);
   const state = { ...current, nodes, first: firstOf(current) };
   writeState(state);
-  rmSync(nodeDirectory(found.directory, number), { recursive: true, force: true });
+  removeNodeDirectory(found.directory, number);
   await settled(state, ({ nodes }) => nodes.every((other) => other.metaPort !== metaPort));
   return requireState(found.directory);
 }

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { RingtideError } from "@ringtide/common";
-import { createDisk } from "@ringtide/common/node";
+import { absolutePath, createDisk } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
 import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
 import { endNode, isNodeRunning, readLog, spawnNode } from "./processes.ts";
@@ -53,7 +53,7 @@ const KILL_MS = 10_000;
  * failure, kills only the nodes that this call started.
  */
 export async function startCluster(options: StartOptions): Promise<LocalClusterState> {
-  const directory = resolve(options.directory);
+  const directory = absolutePath(options.directory);
   const found = readState(directory);
   if (found !== undefined) refuseOther(found, options);
   let state = found ?? (await newState({ ...options, directory }));
@@ -162,8 +162,13 @@ export function newNode(directory: string, number: number, ports: NodePorts): Lo
   };
 }
 
-export function nodeDirectory(directory: string, number: number): string {
+function nodeDirectory(directory: string, number: number): string {
   return `${directory}/node-${number}`;
+}
+
+export function removeNodeDirectory(directory: string, number: number): void {
+  // Windows may still be closing the files of a process that has just ended.
+  rmSync(nodeDirectory(directory, number), { recursive: true, force: true, maxRetries: 10 });
 }
 
 /** Returns the home directory and the configuration flags of a node. */
@@ -283,7 +288,7 @@ export async function destroyCluster(directory: string): Promise<void> {
   const state = readState(path);
   if (state?.tables !== undefined) await endNode(state.tables, "SIGKILL", KILL_MS);
   for (const node of state?.nodes ?? []) await endNode(node, "SIGKILL", KILL_MS);
-  for (const node of state?.nodes ?? []) rmSync(nodeDirectory(path, node.number), { recursive: true, force: true });
+  for (const node of state?.nodes ?? []) removeNodeDirectory(path, node.number);
   removeState(path);
   if (existsSync(path) && readdirSync(path).length === 0) rmdirSync(path);
 }

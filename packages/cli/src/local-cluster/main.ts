@@ -1,5 +1,5 @@
-import { RingtideError, shellQuoted, VERSION } from "@ringtide/common";
-import { asDiskError } from "@ringtide/common/node";
+import { RingtideError, VERSION } from "@ringtide/common";
+import { asDiskError, shellQuoted } from "@ringtide/common/node";
 import { commandLine, isPort, print, runProgram, say, sayLines } from "@ringtide/program";
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { requireEngines, TABLES_PORT } from "../tables/flags.ts";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { RingtideError, shellQuoted } from "@ringtide/common";
-import type { DetachedProcess } from "@ringtide/common/node";
+import { RingtideError } from "@ringtide/common";
+import { type DetachedProcess, shellQuoted } from "@ringtide/common/node";
 
 /** A node as recorded in cluster.json. */
 export interface LocalNode extends DetachedProcess {

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
-import { printableLines, RingtideError, shellQuoted } from "@ringtide/common";
-import { HOME } from "../installation.ts";
+import { printableLines, RingtideError } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
+import { LAUNCHER } from "../installation.ts";
 
 export const out = (text: string): void => {
   process.stdout.write(`${printableLines(text)}\n`);
@@ -19,7 +20,8 @@ export function runCommand(command: keyof typeof TYPED, args: readonly string[])
   // Credentials and TLS settings in the environment belong to another cluster.
   const { RINGTIDE_USER: _user, RINGTIDE_PASSWORD: _password, RINGTIDE_TLS_CA: _authorities, ...env } = process.env;
   const stdio = ["ignore", "inherit", "inherit"] as const;
-  const result = spawnSync(`${HOME}/bin/ringtide`, [command, ...args], { env, stdio: [...stdio] });
+  const words = ["--disable-warning=ExperimentalWarning", LAUNCHER, command, ...args];
+  const result = spawnSync(process.execPath, words, { env, stdio: [...stdio] });
   if (result.status !== 0) {
     throw new RingtideError(
       "INTERNAL",

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import { shellQuoted, VERSION } from "@ringtide/common";
-import { asDiskError } from "@ringtide/common/node";
+import { VERSION } from "@ringtide/common";
+import { asDiskError, shellQuoted } from "@ringtide/common/node";
 import { commandLine, EXIT_INTERRUPTED, runProgram, say, sayLines } from "@ringtide/program";
 import { quickstartDirectory } from "../installation.ts";
 import {
@@ -96,14 +96,14 @@ async function quickstart(directory: string): Promise<void> {
   showFirstRequests(state, first);
 }
 
-/** These lines come last, and have nothing after the command, so that a user can copy them. */
+/** These lines come last, and have nothing after the command, so that a user can copy them. cmd.exe has no single quotes. */
 function showFirstRequests(state: LocalClusterState, node: LocalNode): void {
   const url = `http://${dataAddressesOf(state, node).http}`;
   out("\nOpen the web console in a browser:");
   out(`  ${consoleUrlOf(state, node)}`);
   out("Write a point in line protocol, and read it as CSV:");
-  out(`  curl '${url}/write?db=home' -d 'climate,room=kitchen temperature=21.5'`);
-  out(`  curl '${url}/sql?format=csv' -d 'SELECT * FROM root.home.**'`);
+  out(`  curl "${url}/write?db=home" -d "climate,room=kitchen temperature=21.5"`);
+  out(`  curl "${url}/sql?format=csv" -d "SELECT * FROM root.home.**"`);
 }
 
 function showPorts(state: LocalClusterState): void {

@@ -1,14 +1,5 @@
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
-import {
-  bytesText,
-  type Config,
-  checkSeeds,
-  counted,
-  foundingConfig,
-  nullLogger,
-  parseFlags,
-  shellQuoted,
-} from "@ringtide/common";
+import { bytesText, type Config, checkSeeds, counted, foundingConfig, nullLogger, parseFlags } from "@ringtide/common";
 import {
   absolutePath,
   createCompute,
@@ -16,6 +7,7 @@ import {
   openLevelKv,
   prepareDataDirectory,
   readConfigFiles,
+  shellQuoted,
 } from "@ringtide/common/node";
 import { byteProgress, print, say } from "@ringtide/program";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";

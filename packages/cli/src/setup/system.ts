@@ -10,8 +10,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { RingtideError, shellQuoted } from "@ringtide/common";
-import { requireServiceSupport } from "@ringtide/common/node";
+import { RingtideError } from "@ringtide/common";
+import { requireServiceSupport, shellQuoted } from "@ringtide/common/node";
 import { say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 

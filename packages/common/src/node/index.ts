@@ -25,9 +25,10 @@ export {
   requireLocalDirectory,
   withForwardSlashes,
 } from "./platform/paths.ts";
-export * from "./platform/processes.ts";
+export { type HeldFile, holdFile, rawArguments, signalProcess, startOfProcess } from "./platform/processes.ts";
 export * from "./platform/services.ts";
-export * from "./platform/signals.ts";
+export { pagerSupport, shellQuoted } from "./platform/shell.ts";
+export { onSignals, raiseSignal } from "./platform/signals.ts";
 export { lowerThreadPriority } from "./platform/thread-priority.ts";
 export * from "./private-files.ts";
 export * from "./random.ts";

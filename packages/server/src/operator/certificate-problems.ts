@@ -1,4 +1,5 @@
-import { counted, type NodeId, shellQuoted } from "@ringtide/common";
+import { counted, type NodeId } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { Problem, Remark } from "@ringtide/proto";
 import { type CertificateValidity, certificateState } from "@ringtide/rpc";
 import { onHost } from "./commands.ts";

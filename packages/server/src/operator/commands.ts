@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { NodeRecord } from "@ringtide/cluster";
 import type { Config, NodeId } from "@ringtide/common";
-import { shellQuoted } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 
 /** What a command needs to reach this cluster. */
 export interface Installation {

@@ -1,5 +1,6 @@
 import type { DiskStatus, NodeStatus } from "@ringtide/cluster";
-import { bytesText, groupName, type NodeId, shellQuoted } from "@ringtide/common";
+import { bytesText, groupName, type NodeId } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost, startCommand } from "./commands.ts";
 import type { Evidence } from "./facts.ts";

@@ -1,4 +1,5 @@
-import { durationText, shellQuoted, ttlsFor } from "@ringtide/common";
+import { durationText, ttlsFor } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { ExportDefinition, PausedArchive, Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
 import { exportTool } from "./commands.ts";

@@ -1,5 +1,5 @@
 import type { NodeRecord } from "@ringtide/cluster";
-import { shellQuoted } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { Problem } from "@ringtide/proto";
 import { type BrokenPair, brokenPairs, brokenPairText } from "../health/links.ts";
 import { onHost } from "./commands.ts";

@@ -1,4 +1,5 @@
-import { counted, durationText, shellQuoted } from "@ringtide/common";
+import { counted, durationText } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { nameOfSetting, ruleFor, suggestedRule } from "@ringtide/ingest";
 import type { MqttRule, Problem, Remark, TopicEvents } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";

@@ -1,4 +1,4 @@
-import { shellQuoted } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { CopyReport, Problem, SourceReport } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";

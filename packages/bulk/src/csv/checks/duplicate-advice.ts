@@ -1,4 +1,5 @@
-import { counted, shellQuoted } from "@ringtide/common";
+import { counted } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { hasFieldNames, VALUE_NAME } from "../columns/column-headers.ts";
 import { shown } from "../options.ts";
 import { columnList, columnText, timeTextOf } from "../parsing/layout.ts";

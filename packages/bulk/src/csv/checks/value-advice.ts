@@ -1,4 +1,5 @@
-import { counted, listed, shellQuoted } from "@ringtide/common";
+import { counted, listed } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { marksOf, type PlannedColumn } from "../columns/planned-columns.ts";
 import type { ColumnUse } from "../ingest/targets.ts";
 import { shown } from "../options.ts";

@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
-import { counted, listed, RingtideError, shellQuoted } from "@ringtide/common";
+import { counted, listed, RingtideError } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { type Entry, openPromise, type ZipFile } from "yauzl";
 import { shown } from "../options.ts";
 import { ambiguous, unreadable } from "../parsing/text-file.ts";

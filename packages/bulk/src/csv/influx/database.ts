@@ -1,5 +1,6 @@
 import { sql } from "@ringtide/client";
-import { AUTOGEN, databasePath, hasCode, listed, policyOfPath, shellQuoted } from "@ringtide/common";
+import { AUTOGEN, databasePath, hasCode, listed, policyOfPath } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { ImportSession } from "../../import-session.ts";
 import { storageGroupsOf } from "../../storage-groups.ts";
 import { ambiguous } from "../parsing/text-file.ts";

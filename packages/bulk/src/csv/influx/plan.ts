@@ -1,4 +1,5 @@
-import { listed, type Precision, shellQuoted } from "@ringtide/common";
+import { listed, type Precision } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import { RowOrder } from "../checks/row-order.ts";
 import { plainNumber } from "../columns/numbers.ts";

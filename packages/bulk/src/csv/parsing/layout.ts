@@ -1,4 +1,4 @@
-import { shellQuoted } from "@ringtide/common";
+import { shellQuoted } from "@ringtide/common/node";
 import { isUnit, plainNumber } from "../columns/numbers.ts";
 import { type ReadOptions, shown } from "../options.ts";
 import { isClock, isDate, isDay } from "../times/dates.ts";
