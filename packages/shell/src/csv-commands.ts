@@ -4,6 +4,7 @@ import type { ReadOptions } from "@ringtide/bulk/csv";
 import { exportRows, importFile, parseReadFlags, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
 import type { Session } from "@ringtide/client";
 import { printable } from "@ringtide/common";
+import { withForwardSlashes } from "@ringtide/common/node";
 import { Progress } from "@ringtide/program";
 import type { Command } from "./commands.ts";
 import { runStatement, type ShellOptions } from "./statement.ts";
@@ -17,7 +18,7 @@ export async function runCsvCommand(
   options: ShellOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const path = file.replace(/^~(?=\/)/, homedir);
+  const path = withForwardSlashes(file).replace(/^~(?=\/)/, homedir);
   const progress = new Progress();
   try {
     if (kind === "import") {

@@ -1,6 +1,5 @@
-import { join, resolve } from "node:path";
 import { isHost } from "@ringtide/common";
-import { asDiskError } from "@ringtide/common/node";
+import { absolutePath, asDiskError } from "@ringtide/common/node";
 import { commandLine, runProgram, withHelpLast } from "@ringtide/program";
 import { type Made, makeCertificates } from "./certificate-files.ts";
 
@@ -29,7 +28,7 @@ function parse(argv: readonly string[]) {
 }
 
 function report({ isNewAuthority, names, until }: Made, directory: string): string {
-  const ca = join(directory, "ca.crt");
+  const ca = absolutePath("ca.crt", directory);
   const files = Array.from(names, ([host, name]) => `  ${host}: ${name}.crt and ${name}.key`);
   const [name] = names.values();
   return `${isNewAuthority ? "Created a new CA" : "Reused the existing CA"}, and issued certificates valid until ${until.toISOString().slice(0, 10)}:
@@ -37,8 +36,8 @@ ${files.join("\n")}
 
 Copy ca.crt and each node's two files to that node, and set these keys in ringtide-cluster.properties (first node shown):
   tls=optional
-  tls_certificate=${join(directory, `${name}.crt`)}
-  tls_key=${join(directory, `${name}.key`)}
+  tls_certificate=${absolutePath(`${name}.crt`, directory)}
+  tls_key=${absolutePath(`${name}.key`, directory)}
   tls_authorities=${ca}
 Once all nodes run with tls=optional, switch them to tls=required one at a time.
 
@@ -52,7 +51,7 @@ Do not store ca.key on a node: anyone who has it can impersonate a node.
 
 async function run(argv: readonly string[]): Promise<void> {
   const { _: given, out, days } = await parse(argv).parseAsync();
-  const directory = resolve(out);
+  const directory = absolutePath(out);
   const made = await makeCertificates({ directory, hosts: given.map(String), days, nowMs: Date.now() });
   process.stdout.write(report(made, directory));
   if (days > MAX_DAYS_OF_APPLE)
