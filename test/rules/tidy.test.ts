@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { ERRORS } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { missingFilesOf, missingHeadingsOf, PAGES } from "./pages.ts";
@@ -121,9 +121,9 @@ describe("documentation", () => {
   });
 
   it("has all pages of the manual in its table of contents", () => {
-    const contents = read("docs/README.md");
-    const pages = paths("docs/**/*.md").map((page) => relative("docs", page));
-    expect(pages.filter((page) => page !== "README.md" && !contents.includes(`(${page})`))).toEqual([]);
+    const isListed = (page: string) => read(`${dirname(page)}/README.md`).includes(`(${basename(page)})`);
+    expect(paths("docs/**/*.md").filter((page) => basename(page) !== "README.md" && !isListed(page))).toEqual([]);
+    expect(read("docs/README.md")).toContain("(internals/README.md)");
   });
 
   it("links only to files that exist", () => {
