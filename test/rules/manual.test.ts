@@ -23,6 +23,12 @@ it("only the page on upgrading names earlier releases", () => {
   expect(pagesWith(/(?<!one of none, |[\d.])0\.[1-4]\.0(?!\.?\d)/)).toEqual(["docs/upgrading.md"]);
 });
 
+it("the commands of the manual name the files of the current version", () => {
+  const { version } = JSON.parse(read("package.json")) as { version: string };
+  const texts = [...MANUAL, "conf/winsw/ringtide.xml"].map(read).join("\n");
+  expect(new Set(texts.match(/(?<=\bringtide-(?:tables-)?)\d+\.\d+\.\d+/g))).toEqual(new Set([version]));
+});
+
 it('the manual says "database", and explains "storage group" on one page', () => {
   expect(pagesWith(/[Ss]torage\s+group/)).toEqual(["docs/concepts.md"]);
 });

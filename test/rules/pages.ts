@@ -9,7 +9,7 @@ const BLOCK = /^```[^\n]*\n([\s\S]*?)^```/gm;
 const textOf = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const proseOf = (page: string): string => textOf(page).replace(BLOCK, "");
 
-const FOREIGN = ["node_modules", ".git", ".tsbuild", "dist"];
+const FOREIGN = ["node_modules", ".git", ".tsbuild", "dist", "archives"];
 const FILES = globSync("**", { cwd: ROOT, exclude: (name) => FOREIGN.includes(name) });
 /** Files that readers and programs make, such as the README's example. */
 const MADE = Array.from(textOf(".gitignore").matchAll(/^\/(.*[^/\n])$/gm), ([, path = ""]) => path);

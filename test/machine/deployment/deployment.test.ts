@@ -47,10 +47,10 @@ it.runIf(canRun)(
 );
 
 it.runIf(canRun)(
-  "the tables gateway runs as a service, and a node keeps its Node.js without the gateway's engines",
+  "the tables gateway runs as a service, once its archive is unpacked",
   async () => {
     const out = await follow("docs/tables.md", `${import.meta.dirname}/follow-tables.ts`);
-    expect(out).toContain("without the engines: /usr/local/lib/node_modules/ringtide/node_modules/node-linux-");
+    expect(out).toContain("the gateway has served a client");
   },
   MOST_MS,
 );

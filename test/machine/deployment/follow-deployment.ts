@@ -2,7 +2,7 @@ import { connect, fetchStatus } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { logToFile } from "./log-file.ts";
 import { Machine, prepareSite } from "./machine.ts";
-import { Page } from "./page.ts";
+import { INSTALL_ARCHIVE, Page } from "./page.ts";
 import { check, say } from "./steps.ts";
 
 /*
@@ -47,7 +47,7 @@ async function onEach(script: string): Promise<void> {
 
 await Promise.all(machines.map((machine) => machine.boot()));
 say(`three machines, ${ADDRESSES.join(", ")}`);
-for (const script of [...page.blocks("Install"), ...page.blocks("Configure")]) await onEach(script);
+for (const script of [INSTALL_ARCHIVE, ...page.blocks("Install"), ...page.blocks("Configure")]) await onEach(script);
 const [startService = "", look = ""] = page.blocks("Start");
 await onEach(startService);
 say("installed, configured and started as the page says");
@@ -111,7 +111,7 @@ const fourth = new Machine("10.0.0.4");
 await fourth.boot();
 machines.push(fourth);
 const [toJoin = ""] = page.blocks("Add a machine");
-for (const script of [...page.blocks("Install"), ...page.blocks("Configure"), toJoin, startService])
+for (const script of [INSTALL_ARCHIVE, ...page.blocks("Install"), ...page.blocks("Configure"), toJoin, startService])
   await fourth.run(withAddress(script, fourth));
 await eventually("the fourth machine has joined", async () => (await isWhole()) && (await hasReplicas(4)), {
   limitMs: UP_MS,

@@ -1,5 +1,6 @@
 import { eventually } from "@ringtide/testkit/testing";
 import { Machine, prepareSite } from "./machine.ts";
+import { INSTALL_ARCHIVE } from "./page.ts";
 import { check, say } from "./steps.ts";
 
 /* Sets up a node with a second disk and a privileged port, and follows "A disk is lost" in docs/disks.md. */
@@ -16,7 +17,7 @@ prepareSite();
 const machine = new Machine("10.0.0.1");
 await machine.boot();
 await machine.run(`
-  npm install --global --prefix /usr/local ringtide-*.tgz
+  ${INSTALL_ARCHIVE}
   mkdir /srv/disk-2
   echo 'tmpfs /srv/disk-2 tmpfs nofail 0 0' >/etc/fstab
   systemctl daemon-reload && mount /srv/disk-2

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { eventually, letTimePass } from "@ringtide/testkit/testing";
 import { Machine, prepareSite } from "./machine.ts";
-import { Page } from "./page.ts";
+import { INSTALL_ARCHIVE, Page } from "./page.ts";
 import { askAsGrafana, asViewer, drawInConsole, readWithPandas, runTelegraf, sql } from "./plant-programs.ts";
 import { check, say, shows } from "./steps.ts";
 
@@ -31,12 +31,19 @@ async function booted(address: string): Promise<Machine> {
 }
 
 async function install(machine: Machine): Promise<void> {
-  const [npm = "", setup = ""] = page.blocks("Install").join("").split("\n");
-  await type(machine, npm);
+  const [archive = "", setup = ""] = page.blocks("Install").map((block) => block.trim());
+  await refuses(
+    machine,
+    `${archive.split("\n")[0]?.replace("/opt", "~")}; ringtide-*/bin/${setup}`,
+    /unpack the archive in \/opt/,
+  );
+  await type(machine, archive);
+  await refuses(machine, `chmod o-x /opt/ringtide/; ${setup}`, /user ringtide cannot read .*chmod -R a\+rX/);
+  await machine.run("chmod -R a+rX /opt/ringtide/");
   await refuses(machine, "ringtide setup node 10.0.0.9", /cannot listen on 10.0.0.9.* 10\.0\.0\.1/);
   await refuses(machine, `${setup} --set data_dirs=/usr`, /\/usr has other files/);
   await refuses(machine, `${setup} --set mqtt_prot=1884`, /mqtt_prot.*mqtt_port/);
-  const broker = `node -e 'require("net").createServer().listen(1883, () => console.log("up"))'`;
+  const broker = `/opt/ringtide/node_modules/.bin/node -e 'require("net").createServer().listen(1883, () => console.log("up"))'`;
   await refuses(machine, `coproc ${broker}; trap 'kill $!' EXIT; read <&$COPROC; ${setup}`, /1883.*--set mqtt_port/);
   shows(
     "setup prints",
@@ -109,7 +116,7 @@ async function backUpAndRestore(machine: Machine): Promise<Machine> {
   const next = await booted(machine.address);
   const copy = `cp -r ${machine.root}/mnt/backup ${next.root}/mnt/ && cp ${machine.root}/etc/ringtide/backup.key ${next.root}/root/`;
   execFileSync("sh", ["-ec", `${copy}; ip neigh flush dev br0`]);
-  await type(next, "npm install -g ./ringtide-*.tgz");
+  await type(next, INSTALL_ARCHIVE);
   await refuses(next, restore.replace("backup.key", "/etc/machine-id"), /the restore failed/);
   const [setUp = ""] = restore.split("\n");
   await refuses(next, `${setUp} --backup 99 --without-ttl --accept-loss`, /backup 99[\s\S]*the restore failed/);
@@ -144,9 +151,8 @@ function keepSending(): () => Promise<{ sent: number; failed: string[] }> {
 const REMOVE_SETUP = "systemctl stop ringtide; mv /etc/ringtide/*.properties /root/";
 
 /** Forms a cluster of one by mistake, and follows the messages until the machine is ready to join. */
-async function forgetToJoin(machine: Machine, join: string): Promise<void> {
-  await type(machine, join.replace(/ --join \S+/, ""));
-  const setup = join.split("\n")[1] ?? "";
+async function forgetToJoin(machine: Machine, setup: string): Promise<void> {
+  await type(machine, setup.replace(/ --join \S+/, ""));
   await refuses(machine, setup, /already has a configuration/);
   await machine.run(REMOVE_SETUP);
   await refuses(machine, setup, /\/var\/lib\/ringtide\/data has a cluster of its own/);
@@ -169,6 +175,7 @@ async function addTwoMachines(first: Machine): Promise<void> {
   const secret = (await type(first, printSecret)).trim();
   for (const machine of others) {
     const own = join.replace("10.0.0.2", machine.address);
+    await type(machine, INSTALL_ARCHIVE);
     if (machine === others[0]) await refuses(machine, own, /did not start.*secret.*/, "guessed");
     else await forgetToJoin(machine, own);
     await type(machine, own, secret);
@@ -191,7 +198,7 @@ async function addTwoMachines(first: Machine): Promise<void> {
   await first.shutDown();
   const next = await booted(first.address);
   execFileSync("ip", ["neigh", "flush", "dev", "br0"]);
-  await type(next, replace, secret);
+  await type(next, INSTALL_ARCHIVE + replace, secret);
   check(
     "units that would replace a node again",
     await next.run("grep -rl -e --replace /etc/systemd/system || true"),

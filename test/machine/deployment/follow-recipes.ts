@@ -3,6 +3,7 @@ import { eventually } from "@ringtide/testkit/testing";
 import { formatted, type Recipe, readRecipes } from "../../support/recipes.ts";
 import { PROJECT } from "../../support/scripts.ts";
 import { Machine, prepareSite } from "./machine.ts";
+import { INSTALL_ARCHIVE, INSTALL_ENGINES } from "./page.ts";
 import { check, say } from "./steps.ts";
 
 /* Types docs/recipes.md into a container. Both shells get an additional flag, to print CSV. */
@@ -42,7 +43,7 @@ async function ask({ question, sql, needsGateway, table }: Recipe): Promise<void
 }
 
 await machine.boot();
-await machine.run("npm install -g ./ringtide-*.tgz");
+await machine.run(INSTALL_ARCHIVE + INSTALL_ENGINES);
 await serve("ringtide start --single", 55_560);
 await machine.run(load);
 await serve(gateway, 15_432);

@@ -1,11 +1,9 @@
-import { readFileSync } from "node:fs";
-import { eventually } from "@ringtide/testkit/testing";
 import pg from "pg";
-import { PROJECT } from "../../support/scripts.ts";
 import { Machine, prepareSite } from "./machine.ts";
+import { INSTALL_ARCHIVE, INSTALL_ENGINES } from "./page.ts";
 import { check, say } from "./steps.ts";
 
-/* Installs the service of docs/tables.md beside a node, and then removes the engines as docs/install.md says. */
+/* Installs the service of docs/tables.md beside a node. */
 
 const SETUP = "ringtide setup tables -h 10.0.0.1 --files '/srv/our lists'";
 const TLS = "--listen-cert certs/10.0.0.1.crt --listen-key certs/10.0.0.1.key";
@@ -18,11 +16,13 @@ const fails = async (script: string, message: string): Promise<void> => {
 };
 await machine.boot();
 await machine.run(`
-  npm config set prefix /usr/local && npm install --global ringtide-*.tgz
+  ${INSTALL_ARCHIVE}
   (umask 077; echo secret-password >password; mkdir '/srv/our lists')
   printf 'pump,maker\\np1,Acme\\n' >'/srv/our lists/assets.csv'
   ringtide setup node 10.0.0.1 --password-file password
   ringtide certs 10.0.0.1`);
+await fails(SETUP, "-linux-x64.tar.gz in /opt");
+await machine.run(INSTALL_ENGINES);
 await fails(SETUP, "cannot read /srv/our lists");
 await machine.run("chmod -R a+rX '/srv/our lists'");
 await fails(`${SETUP} --listen 10.0.0.1:8086`, "ADDRESS_IN_USE");
@@ -43,14 +43,5 @@ await client.connect();
 check("DuckDB runs", (await client.query("SELECT maker FROM assets")).rows[0].maker, "Acme");
 check("PGlite runs", (await client.query("SELECT 1 FROM pg_tables WHERE tablename = 'assets'")).rowCount, 1);
 await client.end();
-
-const [removal] = /^rm -r .*@duckdb.*/m.exec(readFileSync(`${PROJECT}/docs/install.md`, "utf8")) ?? [];
-await machine.run(`systemctl stop ringtide-tables; ${removal}; systemctl restart ringtide`);
-await fails(SETUP, "--include=optional");
-await eventually(
-  "the node serves",
-  async () => (await fetch(`http://${host}:18080/ready`).catch(() => null))?.ok === true,
-);
-say(`without the engines: ${await machine.run("readlink /proc/$(systemctl show -P MainPID ringtide)/exe")}`);
-await machine.run(`npm install --global --include=optional ringtide-*.tgz; ${SETUP}`);
+say("the gateway has served a client");
 process.exit(); // this ends the machine with its namespaces

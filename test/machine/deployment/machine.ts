@@ -7,7 +7,7 @@ import { eventually } from "@ringtide/testkit/testing";
 
 const run = promisify(execFile);
 
-/** The parent of the machines' cgroups. `follow` sets it, and SITE_KIT, the directory with the package and npm's cache. */
+/** The parent of the machines' cgroups. `follow` sets it. */
 const CGROUP = process.env["SITE_CGROUP"] ?? "";
 
 const ENVIRONMENT = {
@@ -32,7 +32,8 @@ let machineCount = 0;
 
 /**
  * A container that boots systemd, connected to the bridge `br0`. Its disk is an overlay on the host's root directory,
- * without the host's services. The package is in root's home directory, where commands run.
+ * without the host's services. The archives are in root's home directory, where commands run. It has Node.js and npm,
+ * with the host's cache, only if `hasNpm` is set.
  */
 export class Machine {
   readonly address: string;
@@ -41,17 +42,22 @@ export class Machine {
   readonly #name = `m${++machineCount}`;
   #container: ChildProcess | undefined;
 
-  constructor(address: string) {
+  constructor(address: string, { hasNpm = false } = {}) {
     this.address = address;
     const name = this.#name;
     const [root, changes, work] = [`/mnt/${name}/root`, `/mnt/${name}/changes`, `/mnt/${name}/work`];
     this.root = root;
     for (const directory of [root, changes, work]) mkdirSync(directory, { recursive: true });
+    const [cache, cacheChanges, cacheWork] = [`${root}/root/npm-cache`, `${changes}-npm`, `${work}-npm`];
+    const withNpm = `mkdir -p ${cache} ${cacheChanges} ${cacheWork}
+      mount -t overlay overlay -o "lowerdir=$SITE_NPM_CACHE,upperdir=${cacheChanges},workdir=${cacheWork}" ${cache}`;
+    const withoutNpm = `rm -f ${root}/usr/{,local/}bin/{node,nodejs,npm,npx}`;
     const script = `
       mount -t overlay overlay -o lowerdir=/,upperdir=${changes},workdir=${work} ${root}
-      rm -rf ${root}/etc/systemd/system/* ${root}/etc/rc?.d ${root}/etc/fstab ${root}/{etc,var/lib}/ringtide
+      rm -rf ${root}/etc/systemd/system/* ${root}/etc/rc?.d ${root}/etc/fstab ${root}/{etc,opt,var/lib}/ringtide
       echo ${randomBytes(16).toString("hex")} >${root}/etc/machine-id
-      cp -a "$SITE_KIT"/ringtide-*.tgz "$SITE_KIT"/npm-cache ${root}/root/
+      cp "$SITE_ARCHIVES"/*-linux-x64.tar.gz ${root}/root/
+      ${hasNpm ? withNpm : withoutNpm}
       ip netns add ${name}
       ip link add ${name} type veth peer name eth0 netns ${name}
       ip link set ${name} master br0 up

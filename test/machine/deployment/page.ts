@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { PROJECT } from "../../support/scripts.ts";
 
-const BLOCK = /^```(\w+)\n([\s\S]*?)^```$/gm;
+const BLOCK = /^ *```(\w+)\n([\s\S]*?)^ *```$/gm;
 
 /** A page that a test follows. The commands are read from it, so they cannot become outdated. */
 export class Page {
@@ -23,6 +23,15 @@ export class Page {
     return found.map(([, , text = ""]) => text);
   }
 
+  /** The first line of a block, or else the first inline code, that matches. */
+  code(pattern: RegExp): string {
+    const lines = [...this.#text.matchAll(BLOCK)].flatMap(([, , text = ""]) => text.split("\n"));
+    const inline = Array.from(this.#text.replace(BLOCK, "").matchAll(/`([^`\n]+)`/g), ([, text = ""]) => text);
+    const found = [...lines, ...inline].find((text) => pattern.test(text));
+    if (found === undefined) throw new Error(`${this.#path} has no code that matches ${pattern}`);
+    return found;
+  }
+
   /** The code blocks that `blocks` has not returned. */
   unused(): string[] {
     return [...this.#text.matchAll(BLOCK)].map(([block]) => block).filter((block) => !this.#used.has(block));
@@ -34,3 +43,8 @@ export class Page {
     return [...rows].flatMap(([, list = ""]) => list.split(",").map(Number)).sort((a, b) => a - b);
   }
 }
+
+/** The commands that install the archive for services. */
+export const INSTALL_ARCHIVE = new Page("docs/plant.md").blocks("Install")[0] ?? "";
+/** The command that then adds the engines of the tables gateway. */
+export const INSTALL_ENGINES = `${new Page("docs/install.md").code(/^tar .* ringtide-tables-/)} -C /opt`;
