@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@ringtide/testkit/testing";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type DetachedProcess, isDetachedRunning, spawnDetached } from "../src/node/platform/detached.ts";
 import type { Platform } from "../src/node/platform/platform.ts";
 import { isRunning, signalProcess, startOfProcess } from "../src/node/platform/processes.ts";
@@ -49,6 +49,12 @@ it.each(["linux", "unix"] as const)("%s tells a process from another that has it
   signalProcess(identity, "SIGTERM", platform);
   await eventually("the process has ended", () => !isDetachedRunning(started, platform));
   expect(log()).toBe("ready\nSIGTERM\n");
+});
+
+it("on Unix, a ps that cannot run does not make a process count as ended", () => {
+  vi.stubEnv("PATH", "/nowhere");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(() => startOfProcess(process.ppid, "unix")).toThrow("ENOENT");
 });
 
 it("on Windows, a pid whose file is not held belongs to another process", () => {

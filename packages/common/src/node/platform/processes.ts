@@ -47,8 +47,10 @@ function ps(pid: number, column: "lstart" | "args"): string {
   try {
     const args = ["-ww", "-p", String(pid), "-o", `${column}=`];
     return execFileSync("ps", args, { env, encoding: "utf8", stdio: "pipe" }).trim();
-  } catch {
-    return "";
+  } catch (error) {
+    // Only ps's exit code 1 shows that a process has ended. A program still starts on a system without ps.
+    if ((error as { status?: unknown }).status === 1 || pid === process.pid) return "";
+    throw error;
   }
 }
 
