@@ -65,7 +65,8 @@ export function addSystemUser(name: string, home: string): void {
   const login = ["--home-dir", home, "--no-create-home", "--shell", "/usr/sbin/nologin"];
   if (!succeeds("id", name)) command("useradd", "--system", "--user-group", ...login, name);
   // An archive that was unpacked without root's rights keeps the umask of its user.
-  if (!succeeds("runuser", "-u", name, "--", "test", "-x", `${HOME}/bin/ringtide`))
+  const user = { uid: Number(command("id", "-u", name)), gid: Number(command("id", "-g", name)) };
+  if (spawnSync("test", ["-x", `${HOME}/bin/ringtide`], user).status === 1)
     throw new RingtideError(
       "SETUP_FAILED",
       `the system user ${name} cannot read ${HOME}: run chmod -R a+rX ${shellQuoted(HOME)}, and check its parent directories`,
