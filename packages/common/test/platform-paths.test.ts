@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 it.each([
   ["data", "C:\\ringtide", "C:/ringtide/data"],
   ["..\\a b\\", "c:\\ringtide\\bin", "C:/ringtide/a b"],
+  ["backups#2", "C:\\", "C:/backups#2"],
   ["d:/data/", "C:\\ringtide", "D:/data"],
   ["\\data", "D:\\ringtide", "D:/data"],
   ["\\\\nas\\share\\data", "C:\\", "//nas/share/data"],

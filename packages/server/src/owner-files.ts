@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Config, type Disk, endpointSettings, isUnspecified } from "@ringtide/common";
+import { protectFile } from "@ringtide/common/node";
 import type { OwnerEndpoint } from "@ringtide/proto";
 
 /* The files in the data directory with which its owner's programs find this node and authenticate. */
@@ -22,8 +23,15 @@ export async function writeOwnerEndpoint(disk: Disk, dataDirectory: string, endp
 
 /** The file is readable only by the owner, who can read the data anyway. */
 async function writePrivate(disk: Disk, path: string, text: string): Promise<void> {
-  writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
-  await disk.rename(`${path}.new`, path);
+  const temporary = `${path}.new`;
+  const file = await open(temporary, "w", 0o600);
+  try {
+    await protectFile(temporary);
+    await file.writeFile(`${text}\n`);
+  } finally {
+    await file.close();
+  }
+  await disk.rename(temporary, path);
 }
 
 /** Returns how local programs reach the client port. Relative paths are resolved against `home`. */

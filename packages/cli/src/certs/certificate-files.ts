@@ -4,7 +4,7 @@ import { mkdir, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createAuthority, createCertificate, type Issued } from "@ringtide/certs";
 import { RingtideError } from "@ringtide/common";
-import { allowedFileName, createDisk, protectNewDirectory } from "@ringtide/common/node";
+import { allowedFileName, createDisk, protectFile, protectNewDirectory } from "@ringtide/common/node";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -81,6 +81,7 @@ async function replaceFile(path: string, text: string, mode: number): Promise<vo
   const file = await open(temporary, "w", mode);
   try {
     await file.chmod(mode); // a file left by a crash would keep its old mode
+    if (mode === 0o600) await protectFile(temporary);
     await file.writeFile(text);
     await file.sync();
   } finally {

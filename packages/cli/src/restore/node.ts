@@ -6,6 +6,7 @@ import {
   createMetrics,
   openLevelKv,
   prepareDataDirectory,
+  protectNewDirectory,
   readConfigFiles,
   shellQuoted,
 } from "@ringtide/common/node";
@@ -70,6 +71,7 @@ export async function restoreAs(chosen: Chosen, config: Config, home: string): P
   const place = placeOf(config, home);
   for (const directory of [place.dataDirectory, ...place.otherDataDirectories])
     await prepareDataDirectory(place.ports.disk, directory);
+  if (config.logDir !== "") await protectNewDirectory(place.logDirectory);
   const compute = createCompute({ threads: 1 });
   try {
     const options = { ...chosen, ...place, ports: { ...place.ports, compute }, config, progress: byteProgress() };

@@ -41,7 +41,8 @@ export function pathOfFileUrl(url: string, platform: Platform = PLATFORM): strin
       "CONFIG_INVALID_VALUE",
       `${url} has no drive letter: on Windows, use a directory such as C:/lake or file:///C:/lake, and map a network share to a drive`,
     );
-  const path = fileURLToPath(url, { windows });
+  // `fileUrlOf` leaves this character of a name as it is, like released versions.
+  const path = fileURLToPath(windows ? url.replaceAll("#", "%23") : url, { windows });
   // Without a slash, `C:` would mean the working directory on that drive.
   return absolutePath(path.replace(/^[a-z]:$/i, "$&/"), ".", platform);
 }
