@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { utf8Bytes, wrapDisk } from "@ringtide/common";
 import { createDisk, diskError, openLevelKv, prepareDataDirectory, protectNewDirectory } from "@ringtide/common/node";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { retryWhileInUse } from "../src/node/platform/files.ts";
+import { retrySync, retryWhileInUse } from "../src/node/platform/files.ts";
 
 function newDirectory(): string {
   const directory = mkdtempSync(`${tmpdir()}/ringtide-platform-`);
@@ -92,6 +92,25 @@ describe("a file that another program holds", () => {
     expect([outcome, run.mock.calls.length]).toEqual([attempts === 1 ? errno : "done", attempts]);
     expect(onRetried.mock.calls).toEqual(attempts === 1 ? [] : [[{ retries: 2, waitedMs: 15 }]]);
   });
+
+  it.each([
+    ["windows", "EBUSY", 5000, "done", 3],
+    ["windows", "EPERM", 5, "EPERM", 2],
+    ["windows", "ENOENT", 5000, "ENOENT", 1],
+    ["linux", "EBUSY", 5000, "EBUSY", 1],
+  ] as const)(
+    "on %s, two synchronous failures with %s and a limit of %i ms give %s",
+    (platform, errno, limitMs, outcome, attempts) => {
+      let calls = 0;
+      const run = () => {
+        if (++calls <= 2) throw systemError(errno);
+        return "done";
+      };
+      if (outcome === "done") expect(retrySync(run, platform, limitMs)).toBe(outcome);
+      else expect(() => retrySync(run, platform, limitMs)).toThrow(outcome);
+      expect(calls).toBe(attempts);
+    },
+  );
 
   // Linux refuses a hard link to a directory with EPERM.
   it("cannot be told from a missing permission, which keeps its code after the limit", async () => {

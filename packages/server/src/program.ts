@@ -100,7 +100,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const metrics = createMetrics();
   const stop = new AbortController();
   const environment = { logger, metrics, clock: systemClock, signal: stop.signal };
-  const { net, disk, ...connections } = await openResources(config, args.home, environment);
+  const { net, disk, compute, ...connections } = await openResources(config, args.home, environment);
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
@@ -113,7 +113,6 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const removal = Promise.withResolvers<Error>();
   const giveUp =
     firstFormation && args.join === undefined ? formationTimer(config.formationTimeoutMs, stop) : undefined;
-  const compute = createCompute({ threads: threadCounts(config).compaction });
   const node = Node.start({
     config,
     reload,
@@ -157,13 +156,15 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   flushCompileCache();
 }
 
-/** Sets up the network and the disk, which share the open file limit. */
+/** Sets up the compaction threads, and the network and the disk, which share the open file limit. */
 async function openResources(
   config: Config,
   home: string,
   environment: NetOptions,
-): Promise<Pick<Ports, "net" | "disk"> & Pick<NodeOptions, "sockets" | "certificates" | "openFiles">> {
-  const disk = createDisk({ onRetried: reportRetries(environment) });
+): Promise<Pick<Ports, "net" | "disk" | "compute"> & Pick<NodeOptions, "sockets" | "certificates" | "openFiles">> {
+  const onRetried = reportRetries(environment);
+  const disk = createDisk({ onRetried });
+  const compute = createCompute({ threads: threadCounts(config).compaction, onRetried });
   const limit = openFileLimit();
   const openFiles = limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk });
   if (openFiles !== undefined)
@@ -172,7 +173,14 @@ async function openResources(
   const sockets = new RealSockets(config, rules, environment);
   const fallbackProtocolOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
   const net = createNet({ ...environment, ...rules.net, fallbackProtocolOf });
-  return { net, disk: openFiles?.dataFiles.disk ?? disk, sockets, certificates: rules.certificates, openFiles };
+  return {
+    net,
+    disk: openFiles?.dataFiles.disk ?? disk,
+    compute,
+    sockets,
+    certificates: rules.certificates,
+    openFiles,
+  };
 }
 
 /** Sets up what a running node reads again: its configuration and its receivers of alerts. */

@@ -7,6 +7,7 @@ import {
   explainRefusal,
   pathOfFileUrl,
   readCredentials,
+  retrySync,
   shellQuoted,
 } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
@@ -64,7 +65,7 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult>
   } finally {
     progress.clear();
     // An interrupted commit may still be creating files.
-    rmSync(workDirectory, { recursive: true, force: true, maxRetries: 5 });
+    retrySync(() => rmSync(workDirectory, { recursive: true, force: true, maxRetries: 5 }));
   }
 }
 

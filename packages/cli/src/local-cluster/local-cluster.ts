@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { RingtideError } from "@ringtide/common";
-import { absolutePath, createDisk } from "@ringtide/common/node";
+import { absolutePath, createDisk, retrySync } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
 import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
 import { endNode, isNodeRunning, readLog, spawnNode } from "./processes.ts";
@@ -168,7 +168,7 @@ function nodeDirectory(directory: string, number: number): string {
 
 export function removeNodeDirectory(directory: string, number: number): void {
   // Windows may still be closing the files of a process that has just ended.
-  rmSync(nodeDirectory(directory, number), { recursive: true, force: true, maxRetries: 10 });
+  retrySync(() => rmSync(nodeDirectory(directory, number), { recursive: true, force: true, maxRetries: 10 }));
 }
 
 /** Returns the home directory and the configuration flags of a node. */

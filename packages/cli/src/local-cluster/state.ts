@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { RingtideError } from "@ringtide/common";
-import { type DetachedProcess, shellQuoted } from "@ringtide/common/node";
+import { type DetachedProcess, removeFileSync, retrySync, shellQuoted } from "@ringtide/common/node";
 
 /** A node as recorded in cluster.json. */
 export interface LocalNode extends DetachedProcess {
@@ -61,7 +61,7 @@ export function readState(directory: string): LocalClusterState | undefined {
 
 function parse(path: string): LocalClusterState {
   try {
-    return JSON.parse(readFileSync(path, "utf8")) as LocalClusterState;
+    return JSON.parse(retrySync(() => readFileSync(path, "utf8"))) as LocalClusterState;
   } catch (error) {
     throw new RingtideError("DISK_CORRUPT", `cannot read ${path}: stop its nodes manually and remove the directory`, {
       cause: error,
@@ -83,11 +83,11 @@ export function requireState(directory: string): LocalClusterState {
 export function writeState(state: LocalClusterState): void {
   const path = `${state.directory}/${FILE}`;
   writeFileSync(`${path}.tmp`, `${JSON.stringify(state, null, 2)}\n`);
-  renameSync(`${path}.tmp`, path);
+  retrySync(() => renameSync(`${path}.tmp`, path));
 }
 
 export function removeState(directory: string): void {
-  rmSync(`${directory}/${FILE}`, { force: true });
+  removeFileSync(`${directory}/${FILE}`);
 }
 
 export function withNode(state: LocalClusterState, changed: LocalNode): LocalClusterState {

@@ -1,6 +1,6 @@
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { RingtideError, sleep } from "@ringtide/common";
-import { holdingClock } from "@ringtide/common/node";
+import { holdingClock, removeFileSync } from "@ringtide/common/node";
 import { TABLES_PROGRAM } from "../installation.ts";
 import { READY, TABLES_PORT } from "../tables/flags.ts";
 import { HOST, READY_MS, STOP_MS } from "./local-cluster.ts";
@@ -21,7 +21,7 @@ export async function startTables(state: LocalClusterState, port: number | undef
   const logFile = `${directory}/tables.log`;
   mkdirSync(files, { recursive: true });
   // The log of an earlier start would say that the gateway is ready.
-  rmSync(logFile, { force: true });
+  removeFileSync(logFile);
   const args = ["-h", nodes.map(({ rpc }) => rpc).join(), "--listen", address, "--files", files];
   const tlsFlag = `--tls-ca=${nodes[0]?.authorities ?? ""}`;
   const tables = { ...spawnProgram({ logFile, dataDirectory: files }, [TABLES_PROGRAM, ...args, tlsFlag]), address };

@@ -1,10 +1,11 @@
 /*
- * Entry point of the stop scripts. The first argument names the program to stop. It imports only one module of another
- * package, which also loads in a checkout whose dependencies are outdated.
+ * Entry point of the stop scripts. The first argument names the program to stop. It imports only two modules of another
+ * package, which also load in a checkout whose dependencies are outdated.
  */
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { removeFileSync, retrySync } from "@ringtide/common/node/files";
 import { commandLineOf, isRunning, type ProcessIdentity, signalProcess } from "@ringtide/common/node/processes";
 
 interface Target {
@@ -73,7 +74,8 @@ const lineOf = (text: string): string => `${text.replace(/(?!\n)\p{Cc}/gu, "?")}
 /** Returns undefined if the file is incomplete, or if its process has just removed it. */
 function readRunFile(file: string): ProcessIdentity | undefined {
   try {
-    const { pid, processStart = "" } = JSON.parse(readFileSync(file, "utf8")) as Partial<ProcessIdentity>;
+    const text = retrySync(() => readFileSync(file, "utf8"));
+    const { pid, processStart = "" } = JSON.parse(text) as Partial<ProcessIdentity>;
     return pid === undefined ? undefined : { pid, processStart, file };
   } catch (error) {
     if (error instanceof SyntaxError || !existsSync(file)) return undefined;
@@ -114,7 +116,7 @@ async function stopAll(home: string, target: Target): Promise<void> {
       await stop(identity, target);
       hasStopped = true;
     }
-    rmSync(file, { force: true });
+    removeFileSync(file);
   }
   // Scripts compare this text exactly. Do not reword it.
   if (!hasStopped) process.stdout.write(lineOf(`no ${target.name} of ${home} runs`));

@@ -5,8 +5,9 @@ import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
 import { loadTask } from "../inline-compute.ts";
 import type { SharedFile } from "../ports/index.ts";
 import { systemClock } from "./clock.ts";
-import { createDisk } from "./disk.ts";
+import { createDisk, type RetriedOperation } from "./disk.ts";
 import { diskError } from "./disk-errors.ts";
+import { retrySync } from "./platform/files.ts";
 import { lowerThreadPriority } from "./platform/thread-priority.ts";
 
 export interface WorkerRequest {
@@ -26,8 +27,11 @@ export type WorkerResponse =
       readonly details: Readonly<Record<string, unknown>>;
     };
 
+/** A worker also reports each file operation that it had to retry. */
+export type WorkerMessage = WorkerResponse | { readonly retried: RetriedOperation };
+
 const ports = {
-  disk: createDisk(),
+  disk: createDisk({ onRetried: (retried) => parentPort?.postMessage({ retried } satisfies WorkerMessage) }),
   clock: systemClock,
   runningTasks: () => Atomics.load(workerData.busy as Int32Array, 0),
 };
@@ -48,7 +52,7 @@ function sharedFile(source: number | string): SharedFile {
     read: async (into, position) => {
       let descriptor: number | undefined;
       try {
-        descriptor = typeof source === "string" ? openSync(source, "r") : source;
+        descriptor = typeof source === "string" ? retrySync(() => openSync(source, "r")) : source;
         let done = 0;
         while (done < into.length) {
           const count = readSync(descriptor, into, done, into.length - done, position + done);

@@ -3,8 +3,11 @@ import type { Config } from "../config/schema.ts";
 import { asRingtideError, assert, RingtideError } from "../errors.ts";
 import type { Compute, ComputeTask, SharedFile, TaskOptions } from "../ports/index.ts";
 import { type Deferred, deferred } from "../time.ts";
-import type { WorkerRequest, WorkerResponse } from "./compute-worker.ts";
+import type { WorkerMessage, WorkerRequest, WorkerResponse } from "./compute-worker.ts";
+import { printRetried, type RetriedOperation } from "./disk.ts";
 import { usableCores } from "./machine-limits.ts";
+
+type OnRetried = (retried: RetriedOperation) => void;
 
 export interface ComputeOptions {
   /** The number of worker threads. They are started on first use. */
@@ -21,6 +24,8 @@ export interface ComputeOptions {
    * and would spend a third of its CPU time collecting.
    */
   readonly ballastBytes?: number;
+  /** As in `DiskOptions`, for the disk of the tasks. */
+  readonly onRetried?: OnRetried;
 }
 
 const DEFAULT_MAX_QUEUED = 1024;
@@ -74,6 +79,7 @@ class WorkerPool implements Compute {
   readonly #threads: number;
   readonly #maxQueued: number;
   readonly #threadOptions: WorkerOptions;
+  readonly #onRetried: OnRetried;
   readonly #queue: Job[] = [];
   readonly #idle: Thread[] = [];
   readonly #all = new Set<Thread>();
@@ -85,6 +91,7 @@ class WorkerPool implements Compute {
     const { threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false, heapLimitBytes, ballastBytes = 0 } = options;
     this.#threads = threads;
     this.#maxQueued = maxQueued;
+    this.#onRetried = options.onRetried ?? printRetried;
     const resourceLimits =
       heapLimitBytes === undefined
         ? {}
@@ -140,6 +147,7 @@ class WorkerPool implements Compute {
   #start(): Thread | undefined {
     if (this.#all.size === this.#threads) return undefined;
     const thread = new Thread(this.#threadOptions, {
+      retried: this.#onRetried,
       free: () => {
         this.#idle.push(thread);
         this.#dispatch();
@@ -160,18 +168,27 @@ class WorkerPool implements Compute {
   }
 }
 
+interface ThreadEvents {
+  readonly free: () => void;
+  readonly gone: () => void;
+  readonly retried: OnRetried;
+}
+
 /** A worker thread and its current job. */
 class Thread {
   readonly #worker: Worker;
-  readonly #events: { readonly free: () => void; readonly gone: () => void };
+  readonly #events: ThreadEvents;
   #job: Job | undefined;
 
-  constructor(options: WorkerOptions, events: { readonly free: () => void; readonly gone: () => void }) {
+  constructor(options: WorkerOptions, events: ThreadEvents) {
     this.#worker = new Worker(new URL("./compute-worker.ts", import.meta.url), options);
     this.#events = events;
     // An idle thread does not keep the process alive.
     this.#worker.unref();
-    this.#worker.on("message", (answer: WorkerResponse) => this.#finish((job) => settle(job, answer)));
+    this.#worker.on("message", (message: WorkerMessage) => {
+      if ("retried" in message) events.retried(message.retried);
+      else this.#finish((job) => settle(job, message));
+    });
     this.#worker.on("messageerror", (error) => this.#finish((job) => job.reject(crashed(job, error))));
     let cause: unknown;
     this.#worker.on("error", (error) => {

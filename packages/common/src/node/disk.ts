@@ -249,7 +249,7 @@ export interface RetriedOperation extends FileRetries {
   readonly path: string;
 }
 
-function printRetried({ operation, path, waitedMs }: RetriedOperation): void {
+export function printRetried({ operation, path, waitedMs }: RetriedOperation): void {
   process.stderr.write(
     `${operation} of ${printable(path)} waited ${msText(waitedMs)}: another program had the file open\n`,
   );

@@ -5,7 +5,7 @@ export * from "./compute.ts";
 export * from "./config-files.ts";
 export * from "./credentials.ts";
 export { isOtherDataDirectory, prepareDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
-export * from "./disk.ts";
+export { checkWritable, createDisk, type DiskOptions, type FsyncObserver, type RetriedOperation } from "./disk.ts";
 export { asDiskError, diskError, NO_HARD_LINKS } from "./disk-errors.ts";
 export * from "./garbage-collection.ts";
 export * from "./kv.ts";
@@ -16,7 +16,7 @@ export * from "./metrics.ts";
 export * from "./nodes-to-ask.ts";
 export * from "./passwords.ts";
 export * from "./platform/detached.ts";
-export { hasFileModes, hasProcFileSystem, syncNeedsWriteAccess } from "./platform/files.ts";
+export { hasFileModes, hasProcFileSystem, removeFileSync, retrySync, syncNeedsWriteAccess } from "./platform/files.ts";
 export {
   absolutePath,
   allowedFileName,

@@ -1,6 +1,7 @@
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { RingtideError } from "../errors.ts";
+import { removeFileSync } from "./platform/files.ts";
 import { holdFile, startOfProcess } from "./platform/processes.ts";
 import { watchStopFile } from "./platform/signals.ts";
 
@@ -18,5 +19,5 @@ export function writeRunFile(home: string, program: string, facts: Readonly<Reco
   if (holdFile(path) === undefined) throw new RingtideError("DATA_DIR_IN_USE", `another process is using ${path}`);
   watchStopFile(path);
   writeFileSync(path, `${JSON.stringify(content)}\n`);
-  process.on("exit", () => rmSync(path, { force: true }));
+  process.on("exit", () => removeFileSync(path));
 }

@@ -1,7 +1,7 @@
-import { linkSync, mkdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
-import { asDiskError, type HeldFile, holdFile, startOfProcess } from "@ringtide/common/node";
+import { asDiskError, type HeldFile, holdFile, removeFileSync, retrySync, startOfProcess } from "@ringtide/common/node";
 
 /** The content of a lock file: the process that holds the lock. */
 interface Holder {
@@ -41,12 +41,12 @@ export function takeLock(path: string, does: string, advice: string): void {
   } catch (error) {
     throw asDiskError(error);
   } finally {
-    rmSync(mine, { force: true });
+    removeFileSync(mine);
   }
 }
 
 function release(path: string, held: HeldFile): void {
-  rmSync(path, { force: true });
+  removeFileSync(path);
   held.release();
   try {
     rmdirSync(dirname(path));
@@ -58,7 +58,7 @@ function release(path: string, held: HeldFile): void {
 /** Returns false if the lock exists. A hard link appears atomically with its content, and for only one caller. */
 function made(mine: string, path: string): boolean {
   try {
-    linkSync(mine, path);
+    retrySync(() => linkSync(mine, path));
     return true;
   } catch (error) {
     if (hasCode(asDiskError(error), "DISK_EXISTS")) return false;
@@ -73,13 +73,13 @@ function removeLeft(path: string, does: string, advice: string): void {
   // Another process may have taken the lock since the check, so move it aside and check it again.
   const moved = `${path}.left-${process.pid}`;
   try {
-    renameSync(path, moved);
+    retrySync(() => renameSync(path, moved));
   } catch (error) {
     if (hasCode(asDiskError(error), "DISK_NOT_FOUND")) return;
     throw error;
   }
   if (isRunning(read(moved))) made(moved, path);
-  rmSync(moved, { force: true });
+  removeFileSync(moved);
 }
 
 function inUse(holder: Holder | undefined, does: string, advice: string): RingtideError {

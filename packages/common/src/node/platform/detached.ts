@@ -1,7 +1,8 @@
 /* Processes that outlive the program that started them, such as the nodes of a local cluster. */
 import { spawn } from "node:child_process";
-import { closeSync, openSync, rmSync } from "node:fs";
+import { closeSync, openSync } from "node:fs";
 import { RingtideError } from "../../errors.ts";
+import { removeFileSync, retrySync } from "./files.ts";
 import { PLATFORM, type Platform } from "./platform.ts";
 import {
   commandLineOf,
@@ -44,8 +45,8 @@ export function spawnDetached(
   const held = holdFile(dataDirectory, platform);
   if (held === undefined) throw new RingtideError("DATA_DIR_IN_USE", `another process is using ${dataDirectory}`);
   const stopFile = stopFileOf(dataDirectory);
-  rmSync(stopFile, { force: true });
-  const log = openSync(logFile, "a");
+  removeFileSync(stopFile);
+  const log = retrySync(() => openSync(logFile, "a"));
   try {
     const child = spawn(process.execPath, args, {
       cwd,

@@ -1,7 +1,7 @@
 /* How file systems differ: syncs, files that other programs hold open, and access rights. */
 
 import { execFile } from "node:child_process";
-import { constants } from "node:fs";
+import { constants, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { PLATFORM, type Platform } from "./platform.ts";
@@ -68,6 +68,8 @@ const RETRY_LIMIT_MS = 5000;
 const FIRST_PAUSE_MS = 5;
 const LONGEST_PAUSE_MS = 200;
 
+const pauseMsAfter = (retries: number): number => Math.min(FIRST_PAUSE_MS * 2 ** retries, LONGEST_PAUSE_MS);
+
 /** Runs a file operation, and repeats it while the file seems to be in use. After the limit, throws its last error. */
 export function retryWhileInUse<T>(run: () => Promise<T>, options: RetryOptions): Promise<T> {
   return options.platform === "windows" ? retry(run, options) : run();
@@ -85,10 +87,30 @@ async function retry<T>(
     } catch (error) {
       if (!mayBeInUse((error as NodeJS.ErrnoException).code, platform) || waitedMs >= limitMs) throw error;
     }
-    const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** retries, LONGEST_PAUSE_MS);
-    await sleep(pauseMs);
-    waitedMs += pauseMs;
+    await sleep(pauseMsAfter(retries));
+    waitedMs += pauseMsAfter(retries);
   }
+}
+
+/**
+ * Retries a synchronous operation like `retryWhileInUse`, and blocks the thread meanwhile. Only for code that serves
+ * nobody in that time, such as the start and the exit of a program.
+ */
+export function retrySync<T>(run: () => T, platform: Platform = PLATFORM, limitMs = RETRY_LIMIT_MS): T {
+  for (let retries = 0, waitedMs = 0; ; retries++) {
+    try {
+      return run();
+    } catch (error) {
+      if (!mayBeInUse((error as NodeJS.ErrnoException).code, platform) || waitedMs >= limitMs) throw error;
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMsAfter(retries));
+    waitedMs += pauseMsAfter(retries);
+  }
+}
+
+/** Removes a file if it exists, with `retrySync`. */
+export function removeFileSync(path: string): void {
+  retrySync(() => rmSync(path, { force: true }));
 }
 
 /**

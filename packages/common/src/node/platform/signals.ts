@@ -1,7 +1,7 @@
 /* How this process learns that it should stop. */
-import { rmSync } from "node:fs";
 import { unlink } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { removeFileSync } from "./files.ts";
 import { PLATFORM, type Platform } from "./platform.ts";
 import { stopFileOf } from "./processes.ts";
 
@@ -26,7 +26,7 @@ export function onSignals(
 export function watchStopFile(file: string, platform: Platform = PLATFORM): void {
   if (platform !== "windows") return;
   // An earlier process with this pid may have been killed before it saw its stop file.
-  rmSync(stopFileOf(file), { force: true });
+  removeFileSync(stopFileOf(file));
   void poll(stopFileOf(file));
 }
 
