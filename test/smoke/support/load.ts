@@ -4,20 +4,22 @@ import { caughtUp, NO_TIMEOUTS } from "../../support/cluster.ts";
 import type { LocalCluster } from "../../support/local-cluster.ts";
 import { Writer } from "../../support/writers.ts";
 
+type Cluster = Pick<LocalCluster, "addresses" | "connect">;
+
 const WRITERS = 3;
 const ROWS_PER_TABLET = 5;
 
 /** Clients that write to a storage group continuously, and record which rows were acknowledged. */
 export class Load {
-  readonly #cluster: LocalCluster;
+  readonly #cluster: Cluster;
   readonly #writers: readonly Writer[];
 
-  private constructor(cluster: LocalCluster, writers: readonly Writer[]) {
+  private constructor(cluster: Cluster, writers: readonly Writer[]) {
     this.#cluster = cluster;
     this.#writers = writers;
   }
 
-  static async start(cluster: LocalCluster, storageGroup: string): Promise<Load> {
+  static async start(cluster: Cluster, storageGroup: string): Promise<Load> {
     const writers = Array.from(
       { length: WRITERS },
       (_, i) => new Writer(`${storageGroup}.d${i}`, cluster.addresses, ROWS_PER_TABLET, NO_TIMEOUTS),

@@ -8,19 +8,21 @@ import type { Request } from "./row-inputs.ts";
 /** The flags for a node that is a cluster of its own. */
 export const SINGLE_NODE = ["--default_replica_num", "1"];
 
+type Addresses = Pick<NodeProcess, "rpc" | "http">;
+
 /** Sends requests to one node, each after the response to the previous one. */
 export class RowSender {
   readonly session: Session;
-  readonly #node: NodeProcess;
+  readonly #node: Addresses;
   readonly #client: Client;
 
-  private constructor(node: NodeProcess, client: Client, session: Session) {
+  private constructor(node: Addresses, client: Client, session: Session) {
     this.#node = node;
     this.#client = client;
     this.session = session;
   }
 
-  static async connect(node: NodeProcess, client: Client): Promise<RowSender> {
+  static async connect(node: Addresses, client: Client): Promise<RowSender> {
     return new RowSender(node, client, await client.connect({ addresses: [node.rpc], ...NO_TIMEOUTS }));
   }
 
