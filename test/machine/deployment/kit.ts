@@ -23,9 +23,9 @@ async function buildArchives(): Promise<string> {
   return directory;
 }
 
-/** Returns the directory with the x64 archives: GUIDE_ARCHIVES, or else one that is built once and ends with the run. */
+/** Returns the directory with the x64 archives: ARCHIVES, or else one that is built once and ends with the run. */
 export async function archives(): Promise<string> {
-  const given = process.env["GUIDE_ARCHIVES"];
+  const given = process.env["ARCHIVES"];
   if (given !== undefined) return resolve(given);
   built ??= buildArchives();
   return built;
