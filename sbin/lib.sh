@@ -110,6 +110,71 @@ limit_memory() {
   if [ "$1" = synctool ] || [ -n "$small_machine" ]; then export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"; fi
 }
 
+# start_of PID: prints the start time of a process, in the format of the run files.
+start_of() {
+  if [ -e /proc/self/stat ]; then
+    # The 22nd field. It is the 20th after the program's name, which is in parentheses and may contain spaces.
+    sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20
+  else
+    LC_ALL=C TZ=UTC ps -p "$1" -o lstart= | sed 's/^ *//; s/ *$//'
+  fi
+}
+
+# is_program PATTERN PID START: true if the process runs that program and was started at that time. The pid may have
+# been reused, even by another instance of the same program.
+is_program() {
+  [ -n "$3" ] && [ "$(start_of "$2")" = "$3" ] || return 1
+  if [ -e /proc/self/cmdline ]; then
+    tr '\0' ' ' 2>/dev/null <"/proc/$2/cmdline" | grep -qE "$1"
+  else
+    ps -p "$2" -o args= | grep -qE "$1"
+  fi
+}
+
+# stop_programs KIND NAME PROGRAM SOURCE DIR: stops the programs that were started from a directory, as listed in its
+# run/KIND-*.json files. Their command line has the path of the bundle PROGRAM, or of the sources in packages/SOURCE.
+stop_programs() {
+  kind="$1"
+  name="$2"
+  pattern="dist/programs/$3[.]js|packages/$4/main[.]ts"
+  home="$5"
+  stopped=0
+  for file in "$home/run/$kind"-*.json; do
+    [ -e "$file" ] || continue
+    pid="$(sed -n 's/.*"pid":\([0-9]*\).*/\1/p' "$file")"
+    start="$(sed -n 's/.*"processStart":"\([^"]*\)".*/\1/p' "$file")"
+    if [ -n "$pid" ] && is_program "$pattern" "$pid" "$start" 2>/dev/null; then
+      kill -TERM "$pid"
+      for _ in $(seq 1 300); do
+        is_program "$pattern" "$pid" "$start" 2>/dev/null || break
+        sleep 0.1
+      done
+      if is_program "$pattern" "$pid" "$start" 2>/dev/null; then
+        echo "$name $pid did not stop within 30 s" >&2
+        exit 1
+      fi
+      echo "stopped $name $pid"
+      stopped=$((stopped + 1))
+    fi
+    rm -f "$file"
+  done
+  # Scripts compare this text exactly. Do not reword it.
+  [ "$stopped" -gt 0 ] || say "no $name of $home runs"
+}
+
+# try_stop COMMAND DIR: runs a stop command and exits, or returns for any other command. Stopping needs neither Node.js
+# nor node_modules, so that it works after a failed `npm ci`. Windows uses packages/cli/src/stop instead.
+try_stop() {
+  case "$1" in
+    stop) stop_programs node node node server/src "$2" ;;
+    stop-sync) stop_programs sync-client "sync client" sync cli/src/sync-client "$2" ;;
+    stop-collector) stop_programs data-collector collector collector cli/src/collector "$2" ;;
+    stop-synctool) stop_programs synctool SyncTool synctool cli/src/synctool "$2" ;;
+    *) return 0 ;;
+  esac
+  exit
+}
+
 # Prints a checksum of all that the bundles of a checkout are made of. Dates would miss a file that was copied with its
 # old date, and every edit after the clock was set back.
 checksum_of_sources() (
@@ -142,14 +207,19 @@ update_bundles() {
 # run_command [COMMAND [FLAG...]]: replaces this shell with a command of scripts/programs.json.
 run_command() {
   command="${1:-}"
-  # This works before `npm ci`, and without Node.js.
+  # These work before `npm ci`, and without Node.js.
   case "$command" in -v | --version | version) print_version; exit ;; esac
+  case "${2:-}" in
+    --home) [ -z "${3:-}" ] || try_stop "$command" "$3" ;;
+    "") try_stop "$command" . ;;
+  esac
   programs="$RINGTIDE_HOME/dist/programs"
   launcher="$programs/ringtide.js"
   if is_project; then
     programs="$RINGTIDE_HOME/.tsbuild/dist/programs"
     launcher="$RINGTIDE_HOME/scripts/launcher.ts"
     if [ ! -e "$RINGTIDE_HOME/node_modules/.package-lock.json" ]; then
+      [ "${2:-}" != --version ] || { print_version; exit; }
       say "Ringtide is not installed yet: run 'npm ci' in $RINGTIDE_HOME" >&2
       exit 1
     fi
@@ -161,8 +231,7 @@ run_command() {
   keep_compiled
   case "$command" in start | add | local | quickstart) starts_nodes=yes ;; *) starts_nodes="" ;; esac
   if [ -n "$starts_nodes" ] || [ "$command" = synctool ]; then limit_memory "$command"; fi
-  # A stop command runs from its sources, so that it does not replace the bundles of the program that it stops.
-  if is_project && [ "${command#stop}" = "$command" ] && update_bundles "$node" "$starts_nodes"; then
+  if is_project && update_bundles "$node" "$starts_nodes"; then
     [ -n "${RINGTIDE_RUN_SOURCES:-}" ] || launcher="$programs/ringtide.js"
   fi
   set -- "$launcher" "$@"

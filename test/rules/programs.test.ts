@@ -23,6 +23,7 @@ const ROOT = join(import.meta.dirname, "../..");
 const COMMANDS = Object.values(TABLE).flatMap(({ main, commands }) =>
   Object.entries<{ script: string }>(commands).map(([command, { script }]) => ({ main, command, script })),
 );
+const STOPS = COMMANDS.filter(({ command }) => command.startsWith("stop"));
 /** Stands in for Node.js, and prints the program that it should run, with its arguments. */
 const FAKE_NODE = `#!/bin/sh
 if [ "$1" = --version ]; then echo v99.0.0; exit; fi
@@ -59,10 +60,18 @@ it("the table has exactly the scripts of sbin", () => {
 
 it.each(COMMANDS)("$script and ringtide $command start the launcher with that command", ({ main, command, script }) => {
   expect(existsSync(join(ROOT, main))).toBe(true);
-  const source = `${home}/scripts/launcher.ts ${command}\n`;
-  const expected = command.startsWith("stop") ? source : `${home}/.tsbuild/dist/programs/ringtide.js ${command}\n`;
-  expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual([expected, expected]);
-  expect(execFileSync(join(home, "sbin", script), FROM_SOURCES)).toBe(source);
+  const expected = `${home}/.tsbuild/dist/programs/ringtide.js ${command} -x\n`;
+  expect([run(`sbin/${script}`, "-x"), run("bin/ringtide", command, "-x")]).toEqual([expected, expected]);
+  const fromSources = execFileSync(join(home, "sbin", script), ["-x"], FROM_SOURCES);
+  expect(fromSources).toBe(`${home}/scripts/launcher.ts ${command} -x\n`);
+});
+
+it.each(STOPS)("$script works in a checkout without node_modules", ({ script }) => {
+  const bare = join(home, "bare");
+  mkdirSync(join(bare, "packages"), { recursive: true });
+  for (const path of ["sbin", "package.json"]) cpSync(join(ROOT, path), join(bare, path), { recursive: true });
+  expect(run(`bare/sbin/${script}`, "--home", bare)).toMatch(/^no [\w ]+ of .*bare runs\n$/);
+  expect(run(`bare/sbin/${script}`, "--version")).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
 it("an archive has a script for each command, which passes on its arguments", () => {

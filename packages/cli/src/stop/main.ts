@@ -1,12 +1,11 @@
 /*
- * Entry point of the stop scripts. The first argument names the program to stop. It imports only two modules of another
- * package, which also load in a checkout whose dependencies are outdated.
+ * Entry point of the stop commands. The first argument names the program to stop. Outside Windows it only prints the
+ * usage, because sbin/lib.sh stops programs without Node.js.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { removeFileSync, retrySync } from "@ringtide/common/node/files";
-import { commandLineOf, isRunning, type ProcessIdentity, signalProcess } from "@ringtide/common/node/processes";
+import { isRunning, type ProcessIdentity, removeFileSync, retrySync, signalProcess } from "@ringtide/common/node";
 
 interface Target {
   readonly script: string;
@@ -14,8 +13,6 @@ interface Target {
   readonly name: string;
   /** The start of the names of its run files. */
   readonly prefix: string;
-  /** Matches its path in a command line: that of the source or of a bundle. */
-  readonly path: RegExp;
   readonly note: string;
 }
 
@@ -24,28 +21,24 @@ const TARGETS: Readonly<Record<string, Target>> = {
     script: "stop-node.sh",
     name: "node",
     prefix: "node-",
-    path: /packages\/server\/src\/main\.ts|dist\/programs\/node\.js/,
     note: "Only the nodes listed in DIR/run are affected.",
   },
   sync: {
     script: "stop-sync-client.sh",
     name: "sync client",
     prefix: "sync-client-",
-    path: /packages\/cli\/src\/sync-client\/main\.ts|dist\/programs\/sync\.js/,
     note: "When restarted, they resume where they stopped.",
   },
   collector: {
     script: "stop-data-collector.sh",
     name: "collector",
     prefix: "data-collector-",
-    path: /packages\/cli\/src\/collector\/main\.ts|dist\/programs\/collector\.js/,
     note: "Export tasks lose no data.",
   },
   synctool: {
     script: "stop-synctool.sh",
     name: "SyncTool",
     prefix: "synctool-",
-    path: /packages\/cli\/src\/synctool\/main\.ts|dist\/programs\/synctool\.js/,
     note: "Export tasks lose no data.",
   },
 };
@@ -83,13 +76,6 @@ function readRunFile(file: string): ProcessIdentity | undefined {
   }
 }
 
-/** After a reboot, another program can have the same pid and even the same start time. */
-function runsProgram(identity: ProcessIdentity, { path }: Target): boolean {
-  if (!isRunning(identity)) return false;
-  const commandLine = commandLineOf(identity.pid);
-  return commandLine === undefined || path.test(commandLine);
-}
-
 async function stop(identity: ProcessIdentity, target: Target): Promise<void> {
   const subject = `${target.name} ${identity.pid}`;
   try {
@@ -112,7 +98,7 @@ async function stopAll(home: string, target: Target): Promise<void> {
   for (const name of names.filter((one) => one.startsWith(target.prefix) && one.endsWith(".json"))) {
     const file = join(directory, name);
     const identity = readRunFile(file);
-    if (identity !== undefined && runsProgram(identity, target)) {
+    if (identity !== undefined && isRunning(identity)) {
       await stop(identity, target);
       hasStopped = true;
     }

@@ -25,7 +25,15 @@ export {
   requireLocalDirectory,
   withForwardSlashes,
 } from "./platform/paths.ts";
-export { type HeldFile, holdFile, rawArguments, signalProcess, startOfProcess } from "./platform/processes.ts";
+export {
+  type HeldFile,
+  holdFile,
+  isRunning,
+  type ProcessIdentity,
+  rawArguments,
+  signalProcess,
+  startOfProcess,
+} from "./platform/processes.ts";
 export * from "./platform/services.ts";
 export { pagerSupport, shellQuoted } from "./platform/shell.ts";
 export { onSignals, raiseSignal } from "./platform/signals.ts";

@@ -2,8 +2,6 @@
  * Recognizes and stops other processes. A pid alone proves nothing, because the system reuses it. Linux and Unix also
  * tell a process's start time and command line. On Windows, a process instead holds a file open while it runs, and is
  * stopped through a second file, because SIGTERM would kill it at once.
- *
- * This module imports no package, so that a checkout can stop its nodes between `git pull` and `npm ci`.
  */
 import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readFileSync, writeFileSync } from "node:fs";
