@@ -36,6 +36,7 @@ beforeAll(async () => {
         ]),
       });
   }
+  for (let host = 0; host < 300; host++) write(engines, `root.kinds.host:h${host}`, 1n, [`m${host % 7}`, DOUBLE, [1]]);
   write(engines, "root.g.cpu.untagged", 1n, ["f0", DOUBLE, [7]]);
   write(engines, "root.g.cpu", 1n, ["f0", DOUBLE, [9]]);
   // In path order, the series of nested devices come before those of their parent.
@@ -91,6 +92,16 @@ it.each([
 
 it.each([BY_HOST, BY_LEVEL])("%s keeps the order and names of IoTDB", async (sql) => {
   expect(await resultOf(sql, LITTLE_BYTES, "iotdb-1")).toEqual(await resultOf(sql, 64 << 20, "iotdb-1"));
+});
+
+// IoTDB's order of the series depends on how many of them are listed, and its clients read columns by position.
+it.each([
+  "SELECT count(*) FROM root.kinds.* GROUP BY TAGS(host)",
+  "SELECT max_value(m*) FROM root.kinds.* GROUP BY TAGS(host)",
+  "SELECT count(-*) FROM root.kinds.* GROUP BY LEVEL = 1",
+])("%s has the same order of columns for IoTDB clients as without streaming", async (sql) => {
+  for (const dialect of ["iotdb-0.12", "iotdb-0.13", "iotdb-1"] as const)
+    expect(await resultOf(sql, 32 << 20, dialect), dialect).toEqual(await resultOf(sql, 64 << 20, dialect));
 });
 
 it.each([BY_HOST, BY_LEVEL])("%s works where its columns just fit", async (sql) => {

@@ -4,12 +4,12 @@
  * a few series with many points or windows.
  */
 
-import { supports } from "@ringtide/common";
+import { hasWildcard, supports } from "@ringtide/common";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan, Step } from "../model.ts";
+import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan, Source, Step } from "../model.ts";
 import type { TagsStep } from "../operators/tag-rows.ts";
 import { windowsOrRange } from "../operators/window-grid.ts";
 import { COLUMN_BYTES } from "../series.ts";
@@ -59,7 +59,14 @@ export function maxColumnsOf(
   const buffersPoints = lastStep.kind === "aggregate" && lastStep.items.some(({ name }) => needsAllPoints(name));
   // Streaming converts the series of a measurement to a common type before it computes, and does not list them all.
   const prefersColumns = windows > (buffersPoints ? 1 : FEW_WINDOWS) || hasMixedTypes(samples) || listsDevices === true;
-  return maxFleetColumns ?? (prefersColumns ? fitting : Math.min(fitting, FEW_COLUMNS));
+  const limit = prefersColumns || ordersBySeries(source, lastStep) ? fitting : Math.min(fitting, FEW_COLUMNS);
+  return maxFleetColumns ?? limit;
+}
+
+/** IoTDB's order depends on which series are listed, and streaming lists only samples. Clients read columns by position. */
+function ordersBySeries({ answers, items }: Source, lastStep: Streaming["lastStep"]): boolean {
+  if (answers.order === undefined) return false;
+  return lastStep.kind === "tags" ? items.some(({ text }) => hasWildcard(text)) : !answers.ordersLevelsByName;
 }
 
 /** If no data group names more series than this, the plan uses its columns. */
