@@ -6,12 +6,15 @@ import {
   type StorageGroupCommand,
   shorteningChanges,
 } from "@ringtide/cluster";
+import { PathPattern } from "@ringtide/common";
+import { notesOnExpiredRows, notesOnKeptRows } from "./copy-notes.ts";
 
 /** Executes the deletion or TTL change of one statement, and remembers how to undo it. */
 export class Deleter {
   readonly origin: DeletionOrigin;
   readonly #cluster: ClusterApi;
   #deleted: Deleted | undefined;
+  #notesOnExports: readonly string[] = [];
 
   constructor(cluster: ClusterApi, origin: DeletionOrigin) {
     this.#cluster = cluster;
@@ -27,6 +30,7 @@ export class Deleter {
       throw await this.#cluster.deletions.failed(error, deleted.numbers, { mayHaveEffect: false });
     }
     this.#deleted = deleted;
+    if (deleted.affected > 0) this.#notesOnExports = notesOnExports(this.#cluster, what);
     return deleted.affected;
   }
 
@@ -39,17 +43,32 @@ export class Deleter {
       command.kind === "deleteStorageGroups" ||
       shorteningChanges(ttls, metaState.ttls).length > 0;
     if (removesRows) this.#deleted = deleted;
+    if (command.kind === "deleteStorageGroups")
+      this.#notesOnExports = notesOnKeptRows(
+        this.#cluster,
+        command.paths.map((path) => new PathPattern(path)),
+      );
     return deleted.affected;
   }
 
-  /** The statement that undoes this one, or why there is none. */
+  /** The statement that undoes this one or why there is none, and the effect on exported tables. */
   get notes(): readonly string[] {
+    return [...this.#notesOnUndo, ...this.#notesOnExports];
+  }
+
+  get #notesOnUndo(): readonly string[] {
     if (this.#deleted === undefined) return [];
     const { numbers, obstacle, warning } = this.#deleted;
     if (obstacle !== undefined) return [`this statement cannot be undone: ${obstacle}`];
     if (numbers.length === 0) return [];
     return [`to undo this, run ${undoStatement(numbers)}`, ...(warning === undefined ? [] : [warning])];
   }
+}
+
+function notesOnExports(cluster: ClusterApi, what: PatternDeletion): readonly string[] {
+  if (what.kind !== "points") return notesOnKeptRows(cluster, what.patterns);
+  // A condition on values finds only rows that have not expired.
+  return what.times?.kind === "rows" ? [] : notesOnExpiredRows(cluster, what.patterns, what.from);
 }
 
 /** Formats a statement such as `UNDO DELETION 17, 20 TO 40`. */

@@ -1,6 +1,11 @@
 /* Statements that read, write and delete rows. */
 
+import { PathPattern } from "@ringtide/common";
+import { timeRangesOf } from "@ringtide/query";
+import { type DeletionStatement, fixTime } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
 import { needsToCopy, needsToDelete, needsToQuery, on, type StatementOf } from "../access/needs.ts";
+import { notesOnExpiredRows, notesOnKeptRows, notesOnPurge } from "../copy-notes.ts";
 import { deleteRows, explainRows, isRowDeletion } from "../row-deletions/row-deletions.ts";
 import { copyWithTags } from "../tags/copy-tags.ts";
 import { withReach } from "../tags/tag-deletions.ts";
@@ -8,6 +13,7 @@ import { writtenRows } from "../writes.ts";
 import {
   command,
   type Entries,
+  type Execution,
   fromMeta,
   noPrivilege,
   numbered,
@@ -19,12 +25,27 @@ import {
   undoable,
 } from "./entry.ts";
 
+/** The notes on exported tables that the deletion itself would return. */
+function previewOnExports(deletion: DeletionStatement, { cluster, now }: Execution): readonly string[] {
+  const patterns = deletion.paths.map(({ text }) => new PathPattern(text));
+  if (deletion.kind !== "deleteData") return notesOnKeptRows(cluster, patterns);
+  const { rowCondition, from } = deletion;
+  if (rowCondition === undefined)
+    return notesOnExpiredRows(cluster, patterns, from === undefined ? MIN_TIME : fixTime(from, now));
+  const [first] = timeRangesOf(rowCondition, now) ?? [];
+  return first === undefined ? [] : notesOnExpiredRows(cluster, patterns, first.from);
+}
+
 export const DATA_STATEMENTS = {
   select: read(needsToQuery, query),
   explain: read(needsToQuery, query),
-  explainDeletion: read<StatementOf<"explainDeletion">>(needsToQuery, (statement, execution) => {
+  explainDeletion: read<StatementOf<"explainDeletion">>(needsToQuery, async (statement, execution) => {
+    const { deletion } = statement;
+    const onExports = previewOnExports(deletion, execution);
     const count = () => query(statement, execution);
-    return isRowDeletion(statement.deletion) ? explainRows(statement.deletion, execution, count) : count();
+    const result = await (isRowDeletion(deletion) ? explainRows(deletion, execution, count) : count());
+    if (result.kind !== "rows" || onExports.length === 0) return result;
+    return { ...result, rows: { ...result.rows, notes: [...(result.rows.notes ?? []), ...onExports] } };
   }),
   selectInto: {
     // Targets with placeholders are checked once the query has found its series.
@@ -82,6 +103,9 @@ export const DATA_STATEMENTS = {
     needs: privilege("MAINTAIN"),
     effect: "admin",
     audit: "deletes",
-    execute: numbered(async (_, request, execution) => ({ affected: await execution.undo.purge(request, execution) })),
+    execute: numbered(async (_, request, execution) => ({
+      affected: await execution.undo.purge(request, execution),
+      notes: notesOnPurge(execution.cluster),
+    })),
   },
 } satisfies Partial<Entries>;

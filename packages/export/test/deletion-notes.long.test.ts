@@ -1,0 +1,71 @@
+import { describe, expect, it } from "vitest";
+import { exporting, insert } from "./support/exporting.ts";
+
+const LOSES_EXPIRED = "also deletes from exported tables the rows that have expired in the cluster (older than 30d)";
+const KEEPS_ROWS = "exported tables keep their rows of these series";
+
+/** `root.a` and `root.b` have a TTL, and only `root.a` is exported. */
+async function started(order = {}) {
+  const at = await exporting({ starts: false });
+  await at.sql(insert("root.a.d", 1, 1), insert("root.b.d", 1, 1), "SET TTL TO root.** 30d");
+  await at.sql("INSERT INTO root.a.d(time, s) VALUES (now(), 2)");
+  await at.create(order);
+  const notesOn = async (sql: string): Promise<string> => (await at.during(at.session.execute(sql))).notes.join("\n");
+  return { ...at, notesOn };
+}
+
+describe("DELETE FROM and its preview", () => {
+  it("warn if the time range includes expired rows that an export has", async () => {
+    const { notesOn } = await started();
+    for (const sql of [
+      "DELETE FROM root.a.d.s WHERE time < now() - 1d",
+      "DELETE FROM root.*.d.s WHERE time IN (1, 5)",
+      "DELETE FROM root.a",
+    ])
+      for (const text of [`EXPLAIN ${sql}`, sql]) expect(await notesOn(text), text).toContain(LOSES_EXPIRED);
+  });
+
+  it("do not warn for recent rows, other paths, conditions on values, or without a TTL", async () => {
+    const { sql, notesOn } = await started();
+    const expectSilent = async (statement: string): Promise<void> => {
+      for (const text of [`EXPLAIN ${statement}`, statement]) expect(await notesOn(text), text).not.toContain("export");
+    };
+    await expectSilent("DELETE FROM root.a.d.s WHERE s = 2");
+    await expectSilent("DELETE FROM root.a WHERE time >= now() - 29d");
+    await expectSilent("DELETE FROM root.b");
+    await sql("SET TTL TO root.a INF");
+    await expectSilent("DELETE FROM root.a.d");
+  });
+
+  it("do not warn for an archive, which keeps those rows", async () => {
+    const { notesOn } = await started({ isArchive: true });
+    expect(await notesOn("DELETE FROM root.a")).toMatch(/^to undo this, run UNDO DELETION \d+$/);
+  });
+
+  it("warn between two runs of export-parquet, whose task is then deleted", async () => {
+    const { ask, notesOn } = await started();
+    await ask({ do: "deleteExport", path: "root.a.**" });
+    expect(await notesOn("DELETE FROM root.a")).toContain(LOSES_EXPIRED);
+  });
+});
+
+it.each(["DELETE TIMESERIES root.#.d.s", "DROP DATABASE root.#"])(
+  "%s says that tables keep their rows",
+  async (sql) => {
+    const { notesOn } = await started();
+    for (const text of [`EXPLAIN ${sql}`, sql]) {
+      expect(await notesOn(text.replace("#", "a")), text).toContain(KEEPS_ROWS);
+      expect(await notesOn(text.replace("#", "b")), text).not.toContain(KEEPS_ROWS);
+    }
+  },
+);
+
+it("PURGE DELETIONS names the copies that it does not erase", async () => {
+  const { sql, create, session, during } = await exporting({ starts: false });
+  const purge = async (): Promise<readonly string[]> => (await during(session.execute("PURGE DELETIONS"))).notes;
+  await sql(insert("root.a.d", 1, 1), "DELETE FROM root.a.d");
+  expect(await purge()).toEqual([]);
+  await create();
+  await sql("CREATE CONTINUOUS QUERY q BEGIN SELECT sum(s) INTO root.b.d(s) FROM root.a.d GROUP BY time(1h) END");
+  expect(await purge()).toEqual([expect.stringMatching(/copies.*: exported tables.* results of continuous queries$/)]);
+});
