@@ -88,6 +88,17 @@ it("exports all rows, then only the changes, and starts over if the directory is
   expect((await report()).tasks).toEqual([]);
 });
 
+it("warns when a run without --keep-removed-days deletes the versions that an earlier run kept", async () => {
+  const words = ["versions", "-t", "root.versions"];
+  const overwriteAndExport = async (value: number, ...flags: string[]): Promise<string> => {
+    await session.execute(`INSERT INTO root.versions.d(time, s) VALUES (1, ${value})`);
+    return (await exportTo(...words, ...flags)).err;
+  };
+  for (const value of [1, 2]) expect(await overwriteAndExport(value, "--keep-removed-days", "7")).toBe("");
+  expect(await overwriteAndExport(3)).toMatch(/^warning: deleted the earlier versions .*root\.versions\n$/);
+  expect([await overwriteAndExport(4), plainRowsOf("versions/root.versions")]).toEqual(["", 1]);
+});
+
 it("writes a table per measurement if a database has more than 1,000 field names, or on request", async () => {
   for (const measurement of ["cpu", "mem"]) {
     const names = ["s", ...Array.from({ length: 500 }, (_, i) => `${measurement}${i}`)];

@@ -86,6 +86,8 @@ export class TableExport {
   #isSplit: boolean;
   #hasLeftovers = true;
   #mayHaveOldBounds = true;
+  /** The files that earlier writers have replaced, until the first removal. They may already be deleted. */
+  #replacedEarlier: readonly string[];
 
   private constructor(options: TableExportOptions, table: DeltaTable) {
     this.#options = options;
@@ -94,6 +96,7 @@ export class TableExport {
     this.#columns = new TableColumns(options.precision, table.state.metaData);
     this.#committedColumns = this.#columns.count;
     this.#isSplit = isSplitTable(table.state.metaData);
+    this.#replacedEarlier = options.keepRemovedMs === 0 ? [...table.state.removed.keys()] : [];
   }
 
   static async open(options: TableExportOptions): Promise<TableExport> {
@@ -331,6 +334,7 @@ export class TableExport {
       }
       this.#hasLeftovers = false;
     }
+    await this.#warnOfEarlierVersions();
     let hasRemoved = false;
     for (const path of old) {
       const name = objectOf(folder, path);
@@ -341,6 +345,21 @@ export class TableExport {
       hasRemoved = true;
     }
     return hasRemoved;
+  }
+
+  /** An earlier run with another setting may have kept versions that someone relies on. */
+  async #warnOfEarlierVersions(): Promise<void> {
+    const { store, folder, logger } = this.#options;
+    const replaced = new Set(this.#replacedEarlier.map((path) => objectOf(folder, path)));
+    this.#replacedEarlier = [];
+    if (replaced.size === 0) return;
+    for await (const { name } of store.list(folder)) {
+      if (!replaced.has(name)) continue;
+      logger.warn("deleted the earlier versions of a table, because the number of days to keep them is 0", {
+        table: this.url,
+      });
+      return;
+    }
   }
 
   /** Returns the months with new rows and, if there are deletions, all months with files. */
