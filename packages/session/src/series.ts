@@ -1,5 +1,14 @@
 import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, PathPattern, type RequestId, RingtideError, supports } from "@ringtide/common";
+import {
+  type BrokenRule,
+  hasCode,
+  PathPattern,
+  type RequestId,
+  RingtideError,
+  splitSeries,
+  supports,
+  ttlFinder,
+} from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
@@ -19,7 +28,7 @@ export async function createSeries(
   request: RequestId | undefined,
   statements: readonly CreateTimeseriesStatement[],
   isAligned: boolean,
-): Promise<Written> {
+): Promise<Written & { readonly notes?: readonly string[] }> {
   const wanted = statements.map(definitionOf);
   if (wanted.some(({ alias, tags, attributes }) => (alias ?? tags ?? attributes) !== undefined))
     await requireProperties(cluster);
@@ -27,7 +36,18 @@ export async function createSeries(
   // Drop them here too until every node supports that feature.
   const keepsWords = supports(cluster.metaState, "seriesProperties");
   const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
-  return cluster.data.write({ kind: "series", series }, request);
+  const written = await cluster.data.write({ kind: "series", series }, request);
+  const isPlain = wanted.every((one) => (one.alias ?? one.tags ?? one.attributes ?? one.settings) === undefined);
+  const note = isPlain && !isAligned ? noteOnExpiry(cluster, statements[0]?.path ?? "") : undefined;
+  return note === undefined ? written : { ...written, notes: [note] };
+}
+
+/** Expiry removes a device without live points even if it never had any, and the declared type is then lost. */
+function noteOnExpiry({ metaState, expiry }: ClusterApi, path: string): string | undefined {
+  const database = metaState.storageGroupOf(path);
+  if (database === undefined || !expiry.createsSeries || !metaState.expiresSeries(database)) return undefined;
+  if (ttlFinder(metaState.ttls)(splitSeries(path).device) === undefined) return undefined;
+  return `${database} has EXPIRE_SERIES, so this series is removed while its device has no points, and the next write then chooses its type. To keep it, give a series of the device a tag or an attribute`;
 }
 
 /** With `aliasesCount`, the path may end in an alias instead of a measurement. */

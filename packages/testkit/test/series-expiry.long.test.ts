@@ -52,3 +52,21 @@ it("stops when the setting is turned off, and a removed device can return with a
   expect(await refusal(sql("ALTER DATABASE root.a WITH EXPIRE_SERIES=1"))).toMatch(/takes true or false/);
   expect(await rows("SHOW DATABASES SETTINGS")).toEqual(["root.a 1d false"]);
 });
+
+it("CREATE TIMESERIES says so if expiry would remove the series", async () => {
+  const { sql, cluster, during } = await started(1);
+  const { session } = await during(cluster.connect({}));
+  const notesOn = async (text: string) => (await during(session.execute(`CREATE ${text}`))).notes;
+  await sql("ALTER DATABASE root.a WITH EXPIRE_SERIES=true");
+  expect(await notesOn("TIMESERIES root.a.forever.s INT32")).toEqual([]);
+  await sql(`SET TTL TO root.a ${DAY_MS}`, `CREATE DATABASE root.b WITH TTL=${DAY_MS}`);
+  expect(await notesOn("TIMESERIES root.a.plain.s INT32")).toEqual([
+    expect.stringContaining("root.a has EXPIRE_SERIES, so this series is removed"),
+  ]);
+  for (const text of [
+    "TIMESERIES root.a.tagged.s WITH DATATYPE=INT32 TAGS(unit=bar)",
+    "ALIGNED TIMESERIES root.a.aligned(s INT32)",
+    "TIMESERIES root.b.d.s INT32",
+  ])
+    expect(await notesOn(text), text).toEqual([]);
+});
