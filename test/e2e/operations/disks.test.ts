@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type LocalClusterState, type LocalNode, stopCluster } from "@ringtide/cli";
 import { connect, type DisksReport, type DoctorReport } from "@ringtide/client";
@@ -51,6 +51,11 @@ it("nodetool disks and the metrics show each directory with its replica", async 
   const metrics = await (await fetch(`http://${second.http}/metrics`)).text();
   for (const { directory, replicas: [replica] = [] } of nodes[0]?.disks ?? [])
     expect(metrics).toContain(`ringtide_data_dir_files_bytes{directory="${directory}"} ${replica?.bytes}\n`);
+});
+
+it("a node warns that its directories share a file system", () => {
+  const line = readFileSync(first.logFile, "utf8").match(/.*share a file system.*/g);
+  expect(line).toEqual([expect.stringContaining(JSON.stringify([first.dataDirectory, secondDirectoryOf(first)]))]);
 });
 
 it("restores a backup into both directories", async () => {

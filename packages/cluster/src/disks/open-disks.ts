@@ -87,7 +87,24 @@ export async function openDataDisks(options: DiskOptions, identity: IdentityFile
   }
   const disks = new DataDisks(parts, lost);
   await removeLeftovers(options, disks);
+  await warnOfSharedFileSystems(options);
   return disks;
+}
+
+/** A new directory on a mount point without its disk is on the file system of its parent. */
+async function warnOfSharedFileSystems(options: DiskOptions): Promise<void> {
+  const { disk, logger } = options.ports;
+  const byFileSystem = new Map<number, string[]>();
+  for (const directory of directoriesOf(options)) {
+    const fileSystem = (await disk.stat(directory))?.fileSystem;
+    if (fileSystem !== undefined) byFileSystem.set(fileSystem, [...(byFileSystem.get(fileSystem) ?? []), directory]);
+  }
+  for (const directories of byFileSystem.values())
+    if (directories.length > 1)
+      logger.warn(
+        "data directories share a file system, and each counts all of its free space: check that their disks are mounted",
+        { directories },
+      );
 }
 
 /** Returns the records of the configured directories that the node already has. The others are new and empty. */

@@ -134,6 +134,7 @@ export class ClusterNode {
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
+      if (found.formation !== undefined) warnOfFlags(options, membersIn(identity.now).length);
       logger.info("node started", {
         node: member.id,
         cluster: record.clusterUuid,
@@ -155,6 +156,19 @@ export class ClusterNode {
     await this.cluster.close();
     await this.#store.close();
   }
+}
+
+/** A member ignores these flags, but a start with an empty data directory would not, as when a disk is not mounted. */
+function warnOfFlags({ join, seeds, addresses, ports: { logger } }: ClusterOptions, members: number): void {
+  const isOwnSeed = seeds.every((seed) => addressText(seed) === addressText(addresses));
+  if (join?.replace === true)
+    logger.warn(
+      "this node is already a member: remove --replace, or a start without its data directory would replace the node",
+    );
+  else if (join === undefined && isOwnSeed && members > 1)
+    logger.warn(
+      "this node is already a member of a larger cluster: list all nodes in seed_nodes, or a start without its data directory would form a second cluster",
+    );
 }
 
 /** Throws NODE_REMOVED unless the fence is lifted. Answers Hello meanwhile, because other nodes may wait for that too. */

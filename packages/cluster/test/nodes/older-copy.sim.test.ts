@@ -77,6 +77,22 @@ it("a stale copy of a data directory does not start, and rejoins with --replace"
     await nodes.until("what the old node left is gone", () => !nodes.files(3).exists("replaced"));
   }));
 
+it("a member warns of flags that would do harm if its disk were not mounted", () =>
+  simulate(async (nodes) => {
+    const warnings = () => nodes.logged("this node is already a member").map(({ message }) => message);
+    await nodes.form(1, { runFragment: readLast });
+    await nodes.stop(1);
+    await nodes.start(1);
+    await nodes.start(2, { changes: { join: { replace: false } } });
+    await nodes.stop(2);
+    await nodes.start(2, { changes: { join: { replace: false } } });
+    expect(warnings()).toEqual([]);
+    await nodes.stop(1, 2);
+    await nodes.start(1);
+    await nodes.start(2, { changes: { join: { replace: true } } });
+    expect(warnings()).toEqual([expect.stringContaining("a second cluster"), expect.stringContaining("--replace")]);
+  }));
+
 it("a copy that was made while the node ran is refused, though the node has not started since", () =>
   simulate(async (nodes) => {
     await nodes.form(3, { runFragment: readLast, generationIntervalMs: 1000 });

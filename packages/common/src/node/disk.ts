@@ -355,7 +355,12 @@ class NodeDisk implements Disk {
   async stat(path: string): Promise<DiskStat | undefined> {
     try {
       const found = await stat(path);
-      return { sizeBytes: found.size, isDirectory: found.isDirectory(), modifiedMs: found.mtimeMs };
+      return {
+        sizeBytes: found.size,
+        isDirectory: found.isDirectory(),
+        modifiedMs: found.mtimeMs,
+        fileSystem: found.dev,
+      };
     } catch (error) {
       if (hasErrno(error, "ENOENT") || hasErrno(error, "ENOTDIR")) return undefined;
       throw diskError("stat", path, error);

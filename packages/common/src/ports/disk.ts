@@ -37,6 +37,8 @@ export interface DiskStat {
   readonly isDirectory: boolean;
   /** The wall clock time of the last change. A simulated file has none. */
   readonly modifiedMs?: number;
+  /** Equal for the files of one file system. A simulated file has none. */
+  readonly fileSystem?: number;
 }
 
 /**
