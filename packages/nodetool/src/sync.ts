@@ -134,5 +134,7 @@ function remarks(copy: CopyReport): readonly string[] {
         `${name}: ${what}: ${notices.count} so far, such as`,
         `  ${notices.latest.path}: ${notices.latest.reason}`,
       );
+  if (heldBack !== undefined)
+    lines.push("  do not repeat the statement on the target: it would also delete the rows that were written since");
   return lines;
 }

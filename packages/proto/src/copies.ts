@@ -52,6 +52,8 @@ export interface CopySource {
   readonly feeds: readonly ChangeFeed[];
   /** The data groups of which this node has a replica. */
   readonly groups: readonly { readonly group: number; readonly leads: boolean }[];
+  /** The number of all data groups. Releases up to 0.5.0 omit it. */
+  readonly groupCount?: number;
   /** The clusters that sync to this one, each with its target path. */
   readonly sources: readonly { readonly clusterUuid: string; readonly path: string }[];
 }

@@ -73,6 +73,7 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
     groups: cluster
       .localStatus()
       .replicas.flatMap(({ group, role }) => (group === META_GROUP ? [] : [{ group, leads: role === "leader" }])),
+    groupCount: metaState.table.groups.length,
     sources: Array.from(metaState.sources.values()).flatMap(({ clusterUuid: source, targetPath, passesOn }) => [
       { clusterUuid: source, path: targetPath },
       ...passesOn.map((one) => ({ ...one, path: `${targetPath}${one.path.slice("root".length)}` })),

@@ -59,6 +59,8 @@ export class Meeting {
     const welcome = await this.#greet(source, NO_FEED, signal);
     const choose = this.#beginsAnew ? restartFromScratch : feedFor;
     const feed = await choose(this.#node, source, welcome, this.#settings);
+    if (this.#beginsAnew)
+      this.#logger.warn("all rows will be sent again. Remove --from-start now, or the next start begins again too");
     this.#beginsAnew = false;
     this.#feed = feed.id;
     return { source, feed };

@@ -31,6 +31,11 @@ export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<
     }
   };
   await cleaningUp(ports.logger, sendAll, () => node.end(name));
+  const { groups, groupCount = groups.length } = source;
+  if (groups.length < groupCount)
+    ports.logger.warn(
+      `this node has ${groups.length} of the ${groupCount} data groups, and has resent only their rows. Repeat the command on the other nodes`,
+    );
 }
 
 async function sendGroup(parts: ResendParts, feed: ChangeFeed, group: GroupNumber): Promise<void> {

@@ -1,4 +1,4 @@
-import { PathPattern } from "@ringtide/common";
+import { nullLogger, PathPattern } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { CopyNote } from "@ringtide/proto";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
@@ -131,4 +131,29 @@ it("is not undone by a client that is in the middle of a range", async () => {
   source.onLink = () => source.note(feed, GROUP, JSON.stringify({ refused: REFUSED.slice(1) }));
   await sender.round(signal);
   expect(refusedIn(source.notes)).toEqual(["root.sg.other.s", `root.sg.d2.${long}`]);
+});
+
+it("warns that other nodes must resend the groups that this node lacks", async () => {
+  const { source, settings } = await start();
+  const warnings: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => void warnings.push(message) };
+  const sender = await Sender.open(portsOf({ logger }), settings);
+  onTestFinished(() => sender.close());
+  source.group.write(DEVICE, 0, 10);
+  for (const otherGroups of [0, 2]) {
+    source.otherGroups = otherGroups;
+    await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);
+  }
+  expect(warnings).toEqual([expect.stringContaining("this node has 1 of the 3 data groups")]);
+});
+
+it("warns that --from-start must not stay in a start script", async () => {
+  const { settings } = await start();
+  const warnings: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => void warnings.push(message) };
+  const sender = await Sender.open(portsOf({ logger }), { ...settings, fromStart: true });
+  onTestFinished(() => sender.close());
+  await sender.round(signal);
+  await sender.round(signal);
+  expect(warnings).toEqual([expect.stringContaining("Remove --from-start")]);
 });

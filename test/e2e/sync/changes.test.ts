@@ -121,6 +121,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(source.nodes[0]?.rpc ?? "").port}`, "sync"]);
   expect(out).toContain(`root.line.m2.s: ${conflict}`);
   expect(out).toContain("series in which a deletion was held back: 1 so far");
+  expect(out).toContain("do not repeat the statement on the target");
 });
 
 it("the target keeps its own rows and properties when the sync client is release 0.3.0", async () => {

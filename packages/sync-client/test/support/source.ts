@@ -26,6 +26,8 @@ export class Source {
   readonly group: Group;
   /** Keyed by group number. */
   readonly groups: Map<number, Group>;
+  /** The groups without a replica on this node. */
+  otherGroups = 0;
   readonly #listener: Listener;
   feeds: readonly ChangeFeed[] = [];
   storageGroups: readonly string[] = ["root.sg"];
@@ -143,6 +145,7 @@ export class Source {
       isCurrent: true,
       feeds: this.feeds,
       groups: Array.from(this.groups.keys(), (group) => ({ group, leads: true })),
+      groupCount: this.groups.size + this.otherGroups,
       sources: [],
     };
   }
