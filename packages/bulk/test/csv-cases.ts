@@ -327,6 +327,14 @@ export const VALUES: Readonly<Record<string, Case>> = {
     points: { ...V, flag: [`${T1}='*'`] },
   },
   "a column of failed calculations": { file: `Time,v,w\n${T0},1,1.#QNAN\n${T1},2,-1.#IND00\n`, points: V },
+  "a mark in the column that shows the decimal comma": {
+    file: `Time\tv\tw\n${T0}\t1,5\t1,234\n${T1}\t-\t2,345\n`,
+    points: { v: [`${T0}=1.5`], w: [`${T0}=1.234`, `${T1}=2.345`] },
+  },
+  "a mark in the column that shows the decimal point": {
+    file: `Time;v;w\n${T0};1.5;1.234\n${T1};-;2.345\n`,
+    points: { v: [`${T0}=1.5`], w: [`${T0}=1.234`, `${T1}=2.345`] },
+  },
   "a word among decimal commas": valued(["1,5", "I/O Timeout"], [1.5, null], { advice: ['--null "I/O Timeout"'] }),
   "words that are meant": valued(["1", "off"], ["'1'", "'off'"], { advice: ["--type v=TEXT"] }),
   "limits of detection": valued(["1.5", "<0.5", "2.5"], ["'1.5'", "'<0.5'", "'2.5'"], { advice: ["--type v=TEXT"] }),

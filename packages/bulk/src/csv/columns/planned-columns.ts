@@ -113,6 +113,11 @@ export class ValueSurvey {
     return this.#all.some((column) => column.values.only[sign] > 0 && isNumeric(column));
   }
 
+  /** The same for the columns that are numeric except for marks such as `-`. */
+  #hasMarked(sign: DecimalSign): boolean {
+    return this.#all.some((column) => column.values.only[sign] > 0 && marksOf(column).length > 0);
+  }
+
   columns(): ReadonlyMap<string, readonly PlannedColumn[]> {
     const [path, options] = [this.#path, this.#options];
     const { dialect, titles } = this.#layout;
@@ -122,10 +127,16 @@ export class ValueSurvey {
       this.#titles.columns.map(({ at }) => at),
     );
     const file = { point: this.has("point"), comma: this.has("comma"), hasSemicolons: dialect.separator === ";" };
+    const withMarked = {
+      ...file,
+      point: file.point || this.#hasMarked("point"),
+      comma: file.comma || this.#hasMarked("comma"),
+    };
     const isPadded = titles.fields.slice(1).every((field) => field.startsWith(" "));
     const planned = (column: Surveyed, i: number, row: readonly Surveyed[]): PlannedColumn => {
       const { values, name, at } = column;
-      const decimal = options.decimal ?? decimalOf(values, file);
+      // Columns with marks decide only what is otherwise ambiguous, because their series may be TEXT.
+      const decimal = options.decimal ?? decimalOf(values, file) ?? decimalOf(values, withMarked);
       if (decimal === undefined && isNumeric(column))
         throw ambiguous(
           path,
