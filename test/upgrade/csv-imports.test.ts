@@ -39,6 +39,11 @@ const CASES: Readonly<Record<string, Case>> = {
     series: ["v DOUBLE"],
     exitCode: 1,
   },
+  "a mark for a numeric series, and failed calculations only in its row": {
+    file: "Time,v,w\n2026-03-13,1.5,\n2026-03-14,-,1.#QNAN\n",
+    series: ["v DOUBLE"],
+    exitCode: 1,
+  },
   "one row a day with a time of day": {
     file: "From (date),From (time),v\n2026-03-13,06:00,1\n2026-03-14,07:00,2\n",
     exitCode: 0,

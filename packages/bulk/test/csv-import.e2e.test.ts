@@ -144,6 +144,18 @@ it("names the flag that later imports need for a mark, because their series exis
   expect((await csv.import("--null -")).end).toBe("whole");
 });
 
+it.each(["-", "1.#QNAN"])(
+  "rejects %s for an existing series, although a new column has only failed calculations",
+  async (mark) => {
+    const csv = fileOf(`Time,v,w\n${T0},,1.#QNAN\n${T1},${mark},1.#QNAN\n2026-03-14,1.5,\n`);
+    await node.session.execute(`CREATE TIMESERIES ${csv.device}.v DOUBLE`);
+    const { end, said } = await csv.import();
+    expect([end, await csv.points()], said).toEqual(["partial", { v: ["2026-03-14T00:00=1.5"] }]);
+    expect(said).toContain(`rows with '${mark}' are rejected`);
+    expect(said).toContain("no series is created for w, which has only failed calculations");
+  },
+);
+
 it("reads marks as null after resuming, although the first run has created the series", async () => {
   const csv = fileOf(`Time,v\n${T0},1.5\n${T1},-\n`);
   const parts = { session: node.session, signal: new AbortController().signal, say: () => {}, passed: () => {} };

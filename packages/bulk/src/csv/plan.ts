@@ -2,6 +2,7 @@ import { counted, listed, type Precision } from "@ringtide/common";
 import { isFixedOffset } from "@ringtide/sql";
 import { RowOrder } from "./checks/row-order.ts";
 import { keyOf, type Titles, titlesOf } from "./columns/column-headers.ts";
+import type { ColumnSurvey } from "./columns/column-survey.ts";
 import { type PlannedColumn, ValueSurvey } from "./columns/planned-columns.ts";
 import { type DateOrder, type ReadOptions, Refusal, shown } from "./options.ts";
 import {
@@ -48,8 +49,11 @@ export interface Plan extends Titles {
 }
 
 export interface FirstPlan extends Plan {
-  /** Returns the plan in which the marks among numbers are null. It replaces this one, whose statistics it changes. */
-  readonly withNullMarks: () => Plan;
+  /**
+   * Returns the plan in which the marks among numbers are null, in all columns or `only` in some. It replaces this one,
+   * whose statistics it changes.
+   */
+  readonly withNullMarks: (only?: ReadonlySet<ColumnSurvey>) => Plan;
 }
 
 /** Unlike options, these apply only to a file that does not say otherwise. */
@@ -144,7 +148,7 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
     const decimal = hasCommas ? "comma" : undefined;
     return { ...base, columns, columnsByMeasurement, nullMarks, decided: { ...decided, decimal } };
   };
-  return { ...planWith([]), withNullMarks: () => planWith(survey.values.readMarksAsNull()) };
+  return { ...planWith([]), withNullMarks: (only) => planWith(survey.values.readMarksAsNull(only)) };
 }
 
 /** Joins the headers and units of the time columns. */

@@ -3,7 +3,7 @@ import type { ImportSession } from "../import-session.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
 import { checkValues, markNotices, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
-import { marksOf } from "./columns/planned-columns.ts";
+import { marksOf, type PlannedColumn } from "./columns/planned-columns.ts";
 import { requirePolicy } from "./influx/database.ts";
 import { influxPlanOf, typeNotices } from "./influx/plan.ts";
 import { InfluxRows } from "./influx/rows.ts";
@@ -108,8 +108,11 @@ async function prepareInflux(
 
 async function prepareOrdinary(file: TextFile, session: ImportSession, parts: PlanParts): Promise<Prepared> {
   const first = await planOf(file, parts);
-  const hasNullMarks = await readsMarksAsNull(first, session, parts);
-  const plan = hasNullMarks ? first.withNullMarks() : first;
+  const marked = await columnsWithNullMarks(first, session, parts);
+  const hasNullMarks = marked === "all";
+  const failed = hasNullMarks ? [] : marked;
+  const only = hasNullMarks ? undefined : new Set(failed.map(({ values }) => values));
+  const plan = only?.size === 0 ? first : first.withNullMarks(only);
   const rows = new Rows(plan, session);
   const repeats = await check(rows, parts.passed);
   return {
@@ -122,27 +125,32 @@ async function prepareOrdinary(file: TextFile, session: ImportSession, parts: Pl
       ...zoneNotices(plan),
       ...rows.repeatedHourNotices(),
       ...valueNotices(plan, rows.targets.uses),
-      ...markNotices(plan, rows.targets.uses),
+      ...markNotices(hasNullMarks ? plan.nullMarks : [], failed, rows.targets.uses),
     ],
   };
 }
 
 /**
  * Marks such as `-` are null if they would turn a new series of numbers into TEXT. If all such series exist, their types
- * decide, and a numeric one rejects the row: scripts written for 0.5.0 rely on that exit code.
+ * decide, and a numeric one rejects the row: scripts written for 0.5.0 rely on that exit code. A new column with only
+ * failed calculations never creates its series, so it must not decide for the other columns.
  */
-async function readsMarksAsNull(plan: Plan, session: ImportSession, { defaults, passed }: PlanParts): Promise<boolean> {
-  if (plan.isExported || !plan.columns.some((column) => marksOf(column).length > 0)) return false;
-  if (defaults?.hasNullMarks === true) return true;
+async function columnsWithNullMarks(
+  plan: Plan,
+  session: ImportSession,
+  { defaults, passed }: PlanParts,
+): Promise<"all" | readonly PlannedColumn[]> {
+  if (plan.isExported || !plan.columns.some((column) => marksOf(column).length > 0)) return [];
+  if (defaults?.hasNullMarks === true) return "all";
   const rows = new Rows(plan, session);
-  const createsSeries = (): boolean =>
-    rows.targets.uses.some(({ column, isInferred }) => isInferred && marksOf(column).length > 0);
+  const newWithMarks = (): readonly PlannedColumn[] =>
+    rows.targets.uses.flatMap(({ column, isInferred }) => (isInferred && marksOf(column).length > 0 ? column : []));
   for await (const records of rows.read(passed)) {
     await rows.targets.learn(records);
-    if (createsSeries()) return true;
+    if (newWithMarks().some(({ values }) => values.hasNumbers)) return "all";
     if (records.length > 0 && !hasKeys(plan)) break;
   }
-  return false;
+  return newWithMarks();
 }
 
 /** Whether the series depend on the row. */

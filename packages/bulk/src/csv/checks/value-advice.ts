@@ -57,7 +57,14 @@ function isText({ type }: ColumnUse): boolean {
 }
 
 /** Marks such as `-` are null only in a file that creates their series, so both outcomes name the flag. */
-export function* markNotices({ nullMarks }: Plan, uses: readonly ColumnUse[]): Generator<string> {
+export function* markNotices(
+  nullMarks: readonly string[],
+  failed: readonly PlannedColumn[],
+  uses: readonly ColumnUse[],
+): Generator<string> {
+  const names = failed.map(({ name }) => name);
+  if (names.length > 0)
+    yield `no series is created for ${listed(names, MAX_NAMED)}, which ${names.length === 1 ? "has" : "have"} only failed calculations`;
   const rejected = [...new Set(uses.flatMap((use) => (isText(use) ? [] : marksOf(use.column))))].slice(0, 20);
   if (nullMarks.length > 0)
     yield `once the series exist, import-csv rejects rows with such marks: later imports need ${nullFlags(nullMarks.slice(0, 20))}`;

@@ -150,6 +150,10 @@ export class ColumnSurvey {
     return areMarks && this.doubt?.kind === "words" ? words : [];
   }
 
+  get hasNumbers(): boolean {
+    return this.#numbers > 0;
+  }
+
   /** Counts the column's words as null if all of them are among the marks, and returns whether it did. */
   readAsNull(marks: ReadonlySet<string>): boolean {
     const words = this.#words;

@@ -156,14 +156,17 @@ export class ValueSurvey {
 
   /**
    * Makes marks such as `-` null in the numeric columns, and returns them. They are also null in the columns that have
-   * nothing else, except for stars and question marks, because such a column may flag its rows.
+   * nothing else, except for stars and question marks, because such a column may flag its rows. With `only`, the other
+   * columns keep their marks.
    */
-  readMarksAsNull(): readonly string[] {
-    const marks = new Set(this.#all.flatMap(marksOf));
+  readMarksAsNull(only?: ReadonlySet<ColumnSurvey>): readonly string[] {
+    const isChosen = ({ values }: Surveyed): boolean => only?.has(values) ?? true;
+    const marks = new Set(this.#all.filter(isChosen).flatMap(marksOf));
     const otherMarks = new Set(marks.values().filter((mark) => !/[*?]/.test(mark) || mark.startsWith("#")));
     const withMarks = (column: Surveyed): Surveyed => {
       const { type, values } = column;
-      if (type !== undefined || !values.readAsNull(values.noValueMarks.length > 0 ? marks : otherMarks)) return column;
+      if (type !== undefined || !isChosen(column)) return column;
+      if (!values.readAsNull(values.noValueMarks.length > 0 ? marks : otherMarks)) return column;
       return { ...column, isNull: (text) => marks.has(text) || column.isNull?.(text) === true };
     };
     for (const [key, columns] of this.#byMeasurement) this.#byMeasurement.set(key, columns.map(withMarks));
