@@ -9,9 +9,10 @@ const folderOf = (release: string) => `${FIXTURES}/servers/${release}-properties
 
 async function linesIn(source: string): Promise<readonly string[]> {
   const text = (pairs: ReadonlyMap<string, string>) => Array.from(pairs, (pair) => pair.join("=")).join();
-  const found = await Array.fromAsync(propertiesIn(createDisk(), [source]), (one) =>
-    one.is === "unread" ? one.reason : `${one.path} ${one.alias ?? "-"} (${text(one.tags)}) (${text(one.attributes)})`,
-  );
+  const found = await Array.fromAsync(propertiesIn(createDisk(), [source]), (one) => {
+    if (one.is !== "properties") return one.is === "unread" ? one.reason : one.is;
+    return `${one.path} ${one.alias ?? "-"} (${text(one.tags)}) (${text(one.attributes)})`;
+  });
   return found.sort();
 }
 

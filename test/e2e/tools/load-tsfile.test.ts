@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
@@ -66,6 +66,7 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
   async (release) => {
     const { code, out, err } = await load(`${SERVERS}/${release}/data`);
     expect(code, out + err).toBe(0);
+    expect(err).not.toContain("warning");
     expect(differences(await stored(), expectedIn(`${SERVERS}/${release}/expected.zst`))).toEqual([]);
     expect(readdirSync(cwd)).toEqual([]);
   },
@@ -87,6 +88,18 @@ it("loads the types, aliases, tags, attributes and aligned devices of a data dir
     ["root.plant.truck.raw", null, "BLOB", null, null],
   ]);
   expect(await column("SHOW DEVICES DETAILS root.plant", 1)).toEqual(["false", "false", "true"]);
+});
+
+it("warns of an unfinished compaction and of tags that are newer than the snapshot, and still loads", async () => {
+  cpSync(`${SERVERS}/2.0.1-beta-properties/data`, `${cwd}/data`, { recursive: true });
+  const [file = ""] = globSync(`${cwd}/data/**/*.tsfile`);
+  writeFileSync(`${file}.inner-compaction.log`, "");
+  const tags = `${cwd}/data/datanode/system/schema/root.plant/0/tlog.txt`;
+  writeFileSync(tags, readFileSync(tags, "latin1").replace("seven", "eight"), "latin1");
+  const { code, out, err } = await load("data");
+  expect(err).toContain(`warning: ${file}.inner-compaction.log belongs to an unfinished compaction`);
+  expect(err).toMatch(/warning: \S+root\.plant\/0: tags or attributes have changed since the schema snapshot/);
+  expect([code, out]).toEqual([0, expect.stringContaining("aliases, tags or attributes of 4 series")]);
 });
 
 it.each(["0.13.4-encodings", "2.5.0-aligned", "2.5.0-names", "2.5.0-table"])(
@@ -240,15 +253,25 @@ it("refuses a user who may not insert, names the privilege, and neither moves no
 
 it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage groups", async () => {
   const loadAsUser = await loadOfUser("INSERT_TIMESERIES ON root.values");
-  const levelsAfterLoad = async () => {
-    expect(await loadAsUser("--sg-level", "2", `${WRITERS}/0.12.6-pages.tsfile`)).toMatchObject({ code: 0 });
+  const levelsAfterLoad = async (warnings: number) => {
+    const { code, err } = await loadAsUser("--sg-level", "2", `${WRITERS}/0.12.6-pages.tsfile`);
+    const said = err.match(/^warning: cannot create the database root\.values\..* SET_STORAGE_GROUP/gm) ?? [];
+    expect([code, said.length], err).toEqual([0, warnings]);
     expect(differences(await stored(), expected("0.12.6-pages"))).toEqual([]);
     return new Set((await column("SHOW STORAGE GROUP")).map((group) => group.split(".").length - 1));
   };
-  expect(await levelsAfterLoad()).toEqual(new Set([1]));
+  expect(await levelsAfterLoad(1)).toEqual(new Set([1]));
   await session.execute("DELETE STORAGE GROUP root.values");
   await session.execute("GRANT USER mover PRIVILEGES SET_STORAGE_GROUP ON root.values");
-  expect(await levelsAfterLoad()).toEqual(new Set([2]));
+  expect(await levelsAfterLoad(0)).toEqual(new Set([2]));
+});
+
+it("warns a user who may not list databases that a resumed load cannot notice their deletion", async () => {
+  const loadAsUser = await loadOfUser("INSERT_TIMESERIES ON root");
+  put("0.12.6-pages", "1-1-0.tsfile");
+  put("0.12.6-open", "1-2-0.tsfile");
+  expect((await loadAsUser("in")).err).not.toContain("warning");
+  expect((await loadAsUser("in")).err).toMatch(/warning: without READ_TIMESERIES.* remove \S*load-tsfile\.json/);
 });
 
 it("reports missing input before it loads anything", async () => {

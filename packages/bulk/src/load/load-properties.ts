@@ -37,6 +37,10 @@ export async function loadProperties(sources: readonly string[], { disk, session
   const waiting: FoundProperties[] = [];
   for await (const found of propertiesIn(disk, sources)) {
     if (found.is === "unread") leaveOut(found.path, found.reason);
+    else if (found.is === "outdated")
+      say(
+        `warning: ${found.path}: tags or attributes have changed since the schema snapshot, and these changes are not loaded. IoTDB 2 takes a snapshot when it shuts down cleanly`,
+      );
     else if (hasProperties(found)) waiting.push(found);
     if (waiting.length === MAX_WAITING) await forEachConcurrently(waiting.splice(0), AT_ONCE, give);
   }

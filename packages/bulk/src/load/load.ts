@@ -1,6 +1,8 @@
+import { dirname, join } from "node:path";
 import type { Session } from "@ringtide/client";
 import { asRingtideError, type Disk, hasCode, type Precision, withQuotedEnd } from "@ringtide/common";
 import { Encoding, type Found, type FoundFile, nodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
+import { storageGroupsOf } from "../storage-groups.ts";
 import type { ResumeFile } from "../writing/resume-file.ts";
 import { Gathering, inPrecision, type Rows } from "../writing/rows.ts";
 import { Writer } from "../writing/writer.ts";
@@ -43,10 +45,12 @@ export class Load {
   readonly #writer: Writer;
   readonly #said = new Set<string>();
   readonly #storageGroups = new Set<string>();
+  readonly #directories = new Set<string>();
   readonly #partly: Set<number>;
   /** The index of the current file. */
   #number = 0;
   #hasFailed = false;
+  #hasWarnedOfDatabases = false;
   /** Set after a file fails: the saved position stops advancing, so that the next run starts with that file. */
   #isHeld = false;
   #nextNoteMs = performance.now() + NOTE_MS;
@@ -92,6 +96,7 @@ export class Load {
 
   async #load(file: FoundFile, from: number | undefined): Promise<void> {
     const { signal, passed } = this.#parts;
+    await this.#reportCompaction(dirname(file.target));
     const gathering = new Gathering();
     for await (const found of this.#read(file, from)) {
       signal.throwIfAborted();
@@ -108,6 +113,23 @@ export class Load {
     await this.#write(file, gathering.take());
     await this.#writer.drain();
     await this.#noteNowAndThen(this.#number + 1);
+  }
+
+  /** IoTDB removes the log when a compaction ends. Until then, the files that it replaces and its result may both exist. */
+  async #reportCompaction(directory: string): Promise<void> {
+    const { disk, say } = this.#parts;
+    if (this.#directories.has(directory)) return;
+    this.#directories.add(directory);
+    const names = await disk.list(directory).catch((error: unknown) => {
+      // A file can be readable although its directory is not. Other problems are reported when the file is read.
+      if (hasCode(error, "DISK_DENIED", "DISK_NOT_FOUND", "DISK_IO")) return [];
+      throw error;
+    });
+    const log = names.find((name) => name.endsWith("compaction.log"));
+    if (log !== undefined)
+      say(
+        `warning: ${join(directory, log)} belongs to an unfinished compaction, so rows may be missing or outdated. Start IoTDB, stop it when no compaction is running, and load again`,
+      );
   }
 
   /** Reads a file. If it becomes unreadable, reports the error and ends early. */
@@ -164,8 +186,21 @@ export class Load {
     // Another storage group may already cover the device. If none does, the insert reports the problem.
     await session.execute(`SET STORAGE GROUP TO ${withQuotedEnd(path)}`).catch((error: unknown) => {
       if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "PATH_INVALID", "SQL_SYNTAX")) throw error;
+      return hasCode(error, "NO_PERMISSION") ? this.#reportMissingDatabase(path) : undefined;
     });
     this.#storageGroups.add(path);
+  }
+
+  /** An administrator may have created the database for this load. */
+  async #reportMissingDatabase(path: string): Promise<void> {
+    const { session, flags, say } = this.#parts;
+    // By default, an insert creates the same database.
+    if (flags.sgLevel === undefined && nodesOf(path).length === 2) return;
+    if (this.#hasWarnedOfDatabases || (await storageGroupsOf(session))?.includes(path) === true) return;
+    this.#hasWarnedOfDatabases = true;
+    say(
+      `warning: cannot create the database ${path} without the privilege SET_STORAGE_GROUP. Where a database is missing, the cluster chooses one as for any insert`,
+    );
   }
 
   async #noteNowAndThen(files: number, offset?: number): Promise<void> {

@@ -37,20 +37,27 @@ export class ResumeFile<Position> {
 
   /** Throws if the path holds an unrelated file, so that it is never overwritten. */
   async read(): Promise<Saved<Position> | undefined> {
-    const { disk, session, path } = this.#options;
+    const { disk, session, path, say } = this.#options;
     const { fingerprint, place, storageGroups = [] } = (await readSealedJson(disk, path)) ?? {};
     if (fingerprint === undefined) return undefined;
     this.#exists = true;
     const matches = fingerprint === this.#fingerprint;
-    const present = matches ? new Set(await storageGroupsOf(session)) : undefined;
-    const deletedGroup = present && (storageGroups as readonly string[]).find((one) => !present.has(one));
-    return { position: place as Position, matches, deletedGroup };
+    const position = place as Position;
+    if (!matches) return { position, matches, deletedGroup: undefined };
+    const listed = await storageGroupsOf(session);
+    const present = new Set(listed);
+    const deletedGroup = (storageGroups as readonly string[]).find((one) => !present.has(one));
+    if (listed === undefined && deletedGroup === undefined)
+      say(
+        `warning: without READ_TIMESERIES, this run cannot check that the rows of the previous one still exist. If their database was deleted, remove ${path} and start again`,
+      );
+    return { position, matches, deletedGroup };
   }
 
   /** A failed write does not stop the import. It is reported once. */
   async save(place: Position): Promise<void> {
     const { disk, session, path, say } = this.#options;
-    const storageGroups = await storageGroupsOf(session);
+    const storageGroups = (await storageGroupsOf(session)) ?? [];
     try {
       await disk.replaceFile(path, sealedJson({ fingerprint: this.#fingerprint, place, storageGroups }));
       this.#exists = true;

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { asRingtideError, type Disk, type DiskFile, hasCode } from "@ringtide/common";
 import type { Input } from "../encodings/input.ts";
@@ -23,10 +24,17 @@ interface Unread {
   readonly reason: string;
 }
 
-type Found = FoundProperties | Unread;
+/** A schema region whose tags or attributes were changed after the snapshot that is read. */
+interface Outdated {
+  readonly is: "outdated";
+  readonly path: string;
+}
+
+type Found = FoundProperties | Unread | Outdated;
 
 /** The possible parents of `system`, relative to the directory that the user gives. */
 const HOMES = ["", "data", "datanode", "data/datanode"];
+const PIECE_BYTES = 1024 * 1024;
 const NONE: ReadonlyMap<string, string> = new Map();
 
 /** Yields the aliases, tags and attributes in these data directories. TsFiles do not contain them. */
@@ -61,14 +69,42 @@ async function* ofRegion(disk: Disk, home: string, database: string, region: str
   const [newest] = (await namesIn(disk, snapshots))
     .filter((name) => indexOf(name) >= 0)
     .sort((a, b) => indexOf(b) - indexOf(a));
+  const path = join(home, "system/schema", database, region);
   if (newest === undefined) {
-    const path = join(home, "system/schema", database, region);
     if (((await disk.stat(join(path, "tlog.txt")))?.sizeBytes ?? 0) > 0)
       yield { is: "unread", path, reason: "this schema region has no snapshot" };
     return;
   }
   const read = (window: Window) => readSchemaSnapshot(window, database);
-  yield* withTags(disk, join(snapshots, newest, "mtree.snapshot"), read, join(snapshots, newest, "tlog.txt.snapshot"));
+  const savedTags = join(snapshots, newest, "tlog.txt.snapshot");
+  yield* withTags(disk, join(snapshots, newest, "mtree.snapshot"), read, savedTags);
+  if (await differ(disk, join(path, "tlog.txt"), savedTags)) yield { is: "outdated", path };
+}
+
+/** A snapshot has a copy of the region's tag file. False if either file cannot be read. */
+async function differ(disk: Disk, path: string, copyPath: string): Promise<boolean> {
+  try {
+    return (await digestOf(disk, path)) !== (await digestOf(disk, copyPath));
+  } catch (error) {
+    // `withTags` reports an unreadable copy, and the load does not need the original.
+    if (hasCode(error, "DISK_NOT_FOUND", "DISK_DENIED", "DISK_IO")) return false;
+    throw error;
+  }
+}
+
+async function digestOf(disk: Disk, path: string): Promise<string> {
+  const hash = createHash("sha256");
+  const bytes = new Uint8Array(PIECE_BYTES);
+  const file = await disk.open(path, "read");
+  try {
+    for (let at = 0, count = PIECE_BYTES; count === PIECE_BYTES; at += count) {
+      count = await file.read(bytes, at);
+      hash.update(bytes.subarray(0, count));
+    }
+    return hash.digest("hex");
+  } finally {
+    await file.close();
+  }
 }
 
 async function* withTags(

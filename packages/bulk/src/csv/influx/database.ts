@@ -7,7 +7,9 @@ import { ambiguous } from "../parsing/text-file.ts";
 
 /** SQL does not show a database's default retention policy, so the user must choose unless it has only autogen. */
 export async function requirePolicy(path: string, database: string, session: ImportSession): Promise<void> {
-  const policies = (await storageGroupsOf(session)).map(policyOfPath).filter((one) => one.database === database);
+  const policies = ((await storageGroupsOf(session)) ?? [])
+    .map(policyOfPath)
+    .filter((one) => one.database === database);
   if (policies.every(({ policy }) => policy === AUTOGEN)) return;
   const flags = new Set(policies.map(({ policy }) => `--database ${shellQuoted(`${database}/${policy}`)}`));
   throw ambiguous(path, `name one of the database's retention policies: ${listed([...flags], 5)}`);
@@ -16,7 +18,7 @@ export async function requirePolicy(path: string, database: string, session: Imp
 /** Creates the storage group with the setting that line protocol gives it. Otherwise the first insert creates it. */
 export async function createDatabase(database: string, session: ImportSession): Promise<void> {
   const path = databasePath(database);
-  if ((await storageGroupsOf(session)).includes(path)) return;
+  if ((await storageGroupsOf(session))?.includes(path) === true) return;
   try {
     await session.execute(sql`CREATE DATABASE ${sql.path(path)} WITH EXPIRE_SERIES=true`);
   } catch (error) {
