@@ -7,7 +7,7 @@ import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "../names/summary.ts";
 import { conditionOf } from "../select/condition.ts";
-import { exactRange, splitWhere, ticksIn } from "../select/time-range.ts";
+import { exactRange, hasTimeBesideOr, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
 import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
 
@@ -50,6 +50,10 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
+  if (hasTimeBesideOr(deletion.where))
+    context.warn(
+      "the condition on time also applies to the other side of OR, so points outside its range were kept: to delete them, send one statement for each side",
+    );
   const knownTags = new Set<string>();
   for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, knownTags, context)) {
     const condition = conditionOf(where, ({ name }) => ({ sql: tag(name), type: "tag" }));

@@ -68,7 +68,11 @@ export async function createUser(statement: StatementOf<"createUser">, context: 
     const grant = { kind: "grantPrivileges", grantee: "user", name: user, privileges: PRIVILEGES, paths: [] } as const;
     await context.perform(grant, `GRANT ALL PRIVILEGES TO ${JSON.stringify(user)}`);
   }
-  if (access.isOpen) context.note("clients need no password until root has one: run SET PASSWORD FOR root");
+  if (!access.isOpen) return;
+  const reminder = "clients need no password until root has one: run SET PASSWORD FOR root";
+  context.note(reminder);
+  // In InfluxDB, this is a step of enabling authentication. The `influx` shell shows warnings, but no headers.
+  if (isAdmin) context.warn(reminder);
 }
 
 /** Uses a login, so that guesses are delayed and audited. */
@@ -150,6 +154,11 @@ export async function changeGrant(
     const replaced = held.filter((one) => !named.includes(one));
     if (replaced.length > 0) await change("revokePrivileges", replaced);
     await change("grantPrivileges", named);
+    // Narrowing ALL is deliberate. GRANT READ followed by GRANT WRITE usually means both.
+    if (replaced.length > 0 && !named.some((one) => held.includes(one)))
+      context.warn(
+        `${privilege} has replaced the privileges of user ${user} on ${database}: GRANT ALL allows both reading and writing`,
+      );
   }
 }
 

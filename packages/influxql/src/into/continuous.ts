@@ -4,10 +4,11 @@ import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
 import type { MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
 import { listDatabases } from "../names/databases.ts";
+import { testsTime } from "../select/time-range.ts";
 import { textTable } from "../show/tables.ts";
 import { continuousQueryText, identifier } from "../syntax/print.ts";
 import { existingDatabase, hasPolicy, intoStatements, policyOf } from "./translate.ts";
-import { overRange } from "./translator.ts";
+import { measurementsIn, overRange } from "./translator.ts";
 
 /** Names are unique within a database, so the cluster's list has them with this prefix. It is stored. */
 function prefixOf(database: string): string {
@@ -28,6 +29,7 @@ export async function createContinuousQuery(
   const sql = continuousQueryText({ ...statement, body });
   const order = { name: prefixOf(database) + name, database, sql };
   for (const warning of await sessions.continuous.createTranslated(context.session, order)) context.warn(warning);
+  for (const warning of surprisesIn(statement, context)) context.warn(warning);
   // InfluxDB accepts a query that cannot run, and set-up scripts would stop at an error.
   try {
     await intoStatements(
@@ -38,6 +40,17 @@ export async function createContinuousQuery(
   } catch (error) {
     context.warn(`the query was created, but its dry run failed: ${asRingtideError(error).message}`);
   }
+}
+
+/** Reports the parts of the statement that, as in InfluxDB, do not have the effect that they suggest. */
+function* surprisesIn(
+  { database, body: { select, target } }: StatementOf<"createContinuousQuery">,
+  { database: requested }: StatementContext,
+): Generator<string> {
+  if (requested !== "" && requested !== database && [target, ...measurementsIn(select)].some((name) => !name.database))
+    yield `names without a database refer to ${requested}, the request's database, and not to ${database}: SHOW CONTINUOUS QUERIES has the full names`;
+  if (testsTime(select.where))
+    yield "the condition on time is ignored, because each run computes its own windows: RESAMPLE FOR sets how far back they reach";
 }
 
 /** Names the database and policy everywhere, so that a later change of the default policy does not affect the query. */

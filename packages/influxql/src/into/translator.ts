@@ -59,7 +59,7 @@ function parseStored(text: string): StatementOf<"createContinuousQuery"> {
   return statement;
 }
 
-function measurementsIn({ sources }: Select): readonly MeasurementSource[] {
+export function measurementsIn({ sources }: Select): readonly MeasurementSource[] {
   return sources.flatMap((source) => (source.kind === "select" ? measurementsIn(source) : source));
 }
 

@@ -1,12 +1,12 @@
-import { seriesTypeOf, typeName } from "@ringtide/tsfile";
-import type { Select } from "../ast.ts";
-import type { Context, Table } from "../context.ts";
+import { type ColumnBatch, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import type { Expression, Select } from "../ast.ts";
+import type { StatementContext, Table } from "../context.ts";
 import { columnNames } from "./fields.ts";
 import { measurementNames, queryOf } from "./query.ts";
 import { translate } from "./translate.ts";
 
 /** Runs one query for each measurement that the statement reads. */
-export async function* runSelect(select: Select, context: Context): AsyncGenerator<Table> {
+export async function* runSelect(select: Select, context: StatementContext): AsyncGenerator<Table> {
   const query = await queryOf(select, context);
   const names = measurementNames(query);
   const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
@@ -17,6 +17,39 @@ export async function* runSelect(select: Select, context: Context): AsyncGenerat
     if (tree === undefined) continue;
     const { columns: typed, batches } = await context.query(tree);
     const types = typed.map((column) => typeName(seriesTypeOf(column)));
-    yield { name, columns, types, isInteger, keys: query.keys, zone: select.zone, batches };
+    const asDoubles = query.fields.flatMap(({ expression, type }, at) =>
+      type === "integer" && (types[at] === "DOUBLE" || isSum(expression)) ? at : [],
+    );
+    const warn = (at: number): void =>
+      context.warn(
+        `rounded integers beyond ±2^53 in the column ${columns[at + 1]} of ${name}: their last digits may be wrong`,
+      );
+    const checked = asDoubles.length === 0 ? batches : reportingRounding(batches, asDoubles, warn);
+    yield { name, columns, types, isInteger, keys: query.keys, zone: select.zone, batches: checked };
   }
+}
+
+/** Sums of integers are computed as DOUBLE, and cast back. Arithmetic and `fill` return the DOUBLE itself. */
+function isSum(expression: Expression): boolean {
+  return expression.kind === "call" && (expression.name === "sum" || expression.name === "cumulative_sum");
+}
+
+/** Calls `warn` for the columns at these positions that have more digits than a DOUBLE. */
+async function* reportingRounding(
+  batches: AsyncIterable<ColumnBatch>,
+  positions: readonly number[],
+  warn: (at: number) => void,
+): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) {
+    for (const at of positions) if (hasUnsafeInteger(batch, at)) warn(at);
+    yield batch;
+  }
+}
+
+function hasUnsafeInteger({ rows, columns }: ColumnBatch, at: number): boolean {
+  const column = columns[at];
+  if (column?.type !== DataType.DOUBLE && column?.type !== DataType.INT64) return false;
+  for (let row = 0; row < rows; row++)
+    if (Math.abs(Number(column.values[row])) > Number.MAX_SAFE_INTEGER && isPresent(column, row)) return true;
+  return false;
 }

@@ -105,6 +105,20 @@ function split(condition: Expression, clock: Clock): SplitWhere {
   return { range, rest: a.rest && b.rest ? { ...condition, left: a.rest, right: b.rest } : (a.rest ?? b.rest) };
 }
 
+export function testsTime(condition: Expression | undefined): boolean {
+  if (condition?.kind !== "binary") return false;
+  const { operator, left, right } = condition;
+  return operator === "and" || operator === "or" ? testsTime(left) || testsTime(right) : isTime(left) || isTime(right);
+}
+
+/** True if only one side of an OR has a condition on time, which `split` applies to both. */
+export function hasTimeBesideOr(condition: Expression | undefined): boolean {
+  if (condition?.kind !== "binary") return false;
+  const { operator, left, right } = condition;
+  if (operator === "or" && testsTime(left) !== testsTime(right)) return true;
+  return hasTimeBesideOr(left) || hasTimeBesideOr(right);
+}
+
 export function isTime(expression: Expression): boolean {
   return expression.kind === "name" && expression.name.toLowerCase() === "time";
 }
