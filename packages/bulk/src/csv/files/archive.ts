@@ -1,7 +1,8 @@
+import { closeSync, openSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { counted, listed, RingtideError } from "@ringtide/common";
-import { shellQuoted } from "@ringtide/common/node";
-import { type Entry, openPromise, type ZipFile } from "yauzl";
+import { retrySync, shellQuoted } from "@ringtide/common/node";
+import { type Entry, fromFdPromise, type ZipFile } from "yauzl";
 import { shown } from "../options.ts";
 import { ambiguous, unreadable } from "../parsing/text-file.ts";
 import type { Unpacking } from "./unpacked-file.ts";
@@ -25,14 +26,18 @@ export class Archive {
   }
 
   static async open(storedAt: string, unpacking: Unpacking): Promise<Archive> {
+    let descriptor: number | undefined;
     let zip: ZipFile | undefined;
     try {
-      zip = await openPromise(storedAt, { autoClose: false });
+      // On Windows, a virus scanner may still hold a file that was just uploaded or unpacked.
+      descriptor = retrySync(() => openSync(storedAt, "r"));
+      zip = await fromFdPromise(descriptor, { autoClose: false });
       if (zip.entryCount > MAX_ENTRIES)
         throw unreadable(unpacking.path, `the archive has more than ${counted(MAX_ENTRIES, "file")}: unpack it`);
       return new Archive(zip, await Array.fromAsync(zip.eachEntry()), unpacking);
     } catch (error) {
-      zip?.close();
+      if (zip !== undefined) zip.close();
+      else if (descriptor !== undefined) closeSync(descriptor);
       throw damaged(unpacking, error);
     }
   }

@@ -1,7 +1,7 @@
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { mkdtemp, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { diskError } from "@ringtide/common/node";
+import { createDisk, diskError } from "@ringtide/common/node";
 import { REJECTS_SUFFIX } from "../ingest/rejected-rows.ts";
 import type { ReadOptions } from "../options.ts";
 import { firstBytesOf, type TextFile, textOf, unreadable } from "../parsing/text-file.ts";
@@ -54,7 +54,7 @@ export async function withTable<T>(path: string, parts: TableParts, use: (table:
     const unpacked = await unpack(storedAt, directory, parts, unpacking);
     return await use({ path, ...unpacked, sizeBytes: await sizeOf(unpacked.storedAt) });
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    await createDisk().removeDir(directory);
   }
 }
 

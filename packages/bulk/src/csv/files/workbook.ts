@@ -1,5 +1,6 @@
-import { readFile, rm, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { bytesText, counted, listed } from "@ringtide/common";
+import { createDisk } from "@ringtide/common/node";
 import { readXlsx, streamXlsxRows, XLSX_MAX_ROWS_PER_SHEET } from "hucre/xlsx";
 import { LIKE_THOUSANDS } from "../columns/numbers.ts";
 import { type DecimalSign, shown } from "../options.ts";
@@ -40,7 +41,7 @@ export async function readWorkbook(storedAt: string, archive: Archive, unpacking
   await checkSizes(storedAt, archive, unpacking);
   // The library does not verify the checksum of a sheet, and accepts any size for a part that declares 0.
   for (const entry of archive.entries) for await (const _ of archive.read(entry)) unpacking.signal.throwIfAborted();
-  const bytes = await readFile(storedAt);
+  const bytes = await createDisk().readFile(storedAt);
   const sheets: Sheet[] = [];
   try {
     const { dateSystem = "1900" } = await readXlsx(bytes, {
@@ -105,7 +106,7 @@ export async function writeSheet(target: string, parts: SheetParts): Promise<voi
   );
   if (drift.count === 0) return;
   // Only the whole sheet shows whether milliseconds are drift or data. The first conversion has said its notices.
-  await rm(target);
+  await createDisk().unlink(target);
   const silent = { ...parts, unpacking: { ...unpacking, say: (): void => {} } };
   await writeUnpacked(target, sheetAsCsv(silent, withoutDrift), unpacking);
   unpacking.say(`rounded ${counted(drift.count, "time")} that had drifted a few milliseconds from a whole second`);

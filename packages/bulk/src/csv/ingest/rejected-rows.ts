@@ -1,5 +1,4 @@
-import { truncate, writeFile } from "node:fs/promises";
-import { diskError } from "@ringtide/common/node";
+import { createDisk } from "@ringtide/common/node";
 import { hasReasons, type Layout } from "../parsing/layout.ts";
 import { reasonTitle } from "../parsing/reason-header.ts";
 import type { Plan } from "../plan.ts";
@@ -14,11 +13,14 @@ export const REJECTS_SUFFIX = ".failed.csv";
 export async function addRejects(path: string, sizeBytes: number, text: string): Promise<number> {
   // The byte order mark identifies UTF-8 to spreadsheets, and to an import regardless of --encoding.
   const bytes = Buffer.from(sizeBytes === 0 ? `\ufeff${text}` : text);
+  const disk = createDisk();
+  const file = await disk.open(path, sizeBytes === 0 && (await disk.stat(path)) === undefined ? "create" : "readWrite");
   try {
-    if (sizeBytes > 0) await truncate(path, sizeBytes);
-    await writeFile(path, bytes, { flag: sizeBytes > 0 ? "a" : "w", flush: true });
-  } catch (error) {
-    throw diskError("write", path, error);
+    if ((await file.sizeBytes()) > sizeBytes) await file.truncate(sizeBytes);
+    await file.write([bytes], sizeBytes);
+    await file.datasync();
+  } finally {
+    await file.close();
   }
   return sizeBytes + bytes.length;
 }

@@ -1,7 +1,8 @@
 import { isUtf8 } from "node:buffer";
-import { createReadStream } from "node:fs";
+import { createReadStream, openSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { hasCode, RingtideError } from "@ringtide/common";
-import { diskError } from "@ringtide/common/node";
+import { diskError, retrySync } from "@ringtide/common/node";
 import { decodeLines, markedEncoding } from "../../text/decode.ts";
 
 const PIECE_BYTES = 64 * 1024;
@@ -33,7 +34,10 @@ export function ambiguous(path: string, what: string): RingtideError {
 
 export async function* piecesOf(path: string, signal: AbortSignal): AsyncGenerator<Buffer> {
   try {
-    for await (const piece of createReadStream(path, { highWaterMark: PIECE_BYTES, signal })) yield piece as Buffer;
+    // On Windows, a virus scanner may still hold a file that was just uploaded or unpacked. The first attempt is
+    // asynchronous, because opening a pipe waits for its writer.
+    const fd = await open(path).catch(() => retrySync(() => openSync(path, "r")));
+    for await (const piece of createReadStream(path, { fd, highWaterMark: PIECE_BYTES, signal })) yield piece as Buffer;
   } catch (error) {
     signal.throwIfAborted();
     throw diskError("read", path, error);
