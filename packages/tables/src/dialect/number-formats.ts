@@ -27,8 +27,13 @@ const HINT = "Use FM, 9, 0, a comma or G, a point or D, and one of S, SG, MI and
 /** PostgreSQL prints at most this many digits of a floating-point number. */
 const FLOAT_DIGITS: Readonly<Record<string, number>> = { float4: 6, float8: 15 };
 
+/** Removes FM, which may stand anywhere outside quotes. */
+function withoutMode(pattern: string): string {
+  return pattern.replace(/"[^"]*"|FM/gi, (part) => (part.startsWith('"') ? part : ""));
+}
+
 function isNumberFormat(pattern: string): boolean {
-  const [, , , whole, fraction] = FORMAT.exec(pattern.replace(/^FM/i, "")) ?? [];
+  const [, , , whole, fraction] = FORMAT.exec(withoutMode(pattern)) ?? [];
   return whole !== undefined || fraction !== undefined;
 }
 
@@ -65,14 +70,13 @@ export function registerNumberFormatter(connection: DuckDBConnection): void {
 }
 
 function parseFormat(pattern: string): NumberFormat {
-  const withoutMode = pattern.replace(/"[^"]*"|FM/gi, (part) => (part.startsWith('"') ? part : ""));
-  const [, prefix = "", leading = "", whole = "", fraction = "", trailing = "", suffix = ""] =
-    FORMAT.exec(withoutMode) ?? [];
+  const bare = withoutMode(pattern);
+  const [, prefix = "", leading = "", whole = "", fraction = "", trailing = "", suffix = ""] = FORMAT.exec(bare) ?? [];
   if (!(whole || fraction) || (leading && (trailing || !whole))) refuse(`the number format "${pattern}"`, HINT);
   // The currency symbol of the locale C is a space.
   const literal = (text: string): string => text.replace(/"([^"]*)"|L/gi, (_, quoted?: string) => quoted ?? " ");
   return {
-    isCompact: withoutMode !== pattern,
+    isCompact: bare !== pattern,
     prefix: literal(prefix),
     leadingSign: leading.toUpperCase(),
     whole: whole.replace(/G/gi, ","),

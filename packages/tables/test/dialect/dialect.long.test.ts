@@ -105,6 +105,7 @@ describe("TimescaleDB's functions", () => {
     ["SELECT last(n ORDER BY id DESC) FROM readings", { last: "7" }],
     ["SELECT to_char(median(time), '01/MM/YYYY') AS day FROM readings WHERE id = 2", { day: "01/03/2024" }],
     ["SELECT to_char(median(2.5::float8), 'S0.9') AS n FROM readings", { n: "+2.5" }],
+    ["SELECT to_char(median(2.5::float8), '990.9FM') AS n FROM readings", { n: "2.5" }],
   ])("%s", async (sql, row) => {
     const { columns, rows } = await run(sql, { tables });
     expect([columns?.map(({ name }) => name), ...rows]).toEqual([Object.keys(row), Object.values(row)]);
