@@ -97,6 +97,36 @@ describe("a clock that is ahead", () => {
   });
 });
 
+describe("a clock that steps back", () => {
+  it.each([
+    ["by an hour", 3600],
+    ["to 1970", EPOCH_MS / 1000 - 1000],
+  ])("%s is reported, although the newest point no longer changes", async (_, ageS) => {
+    const at = await watching();
+    for (let i = 0; i < 15; i++) {
+      await at.send("tank", [i < 3 ? 0 : ageS, 1]);
+      if (i < 3) await at.send("stopped", [0, 50]);
+      await at.wait(2);
+    }
+    expect(await at.spots()).toMatch(/1 device .*tank \(writes before its newest point, .* not fully evaluated.*clock/);
+    expect(await at.blindNotes()).toHaveLength(1);
+  });
+
+  it("stays reported until an hour after it is corrected", async () => {
+    const at = await watching(LOW, { timing: "OVER 4m EVERY 2m" });
+    const sendFor = async (hours: number, ageS: number) => {
+      for (let i = 0; i < hours * 20; i++) {
+        await at.send("tank", [ageS, 50]);
+        await at.wait(180);
+      }
+    };
+    await sendFor(2.5, 36_000);
+    expect(await at.blindNotes()).toHaveLength(1);
+    await sendFor(1.2, 0);
+    expect(await at.spots()).toBeNull();
+  });
+});
+
 describe("late points", () => {
   it.each([LOW, "WHEN min_value(level) < 5"])("of a clock that is behind fire each episode once: %s", async (when) => {
     const at = await watching(when, { firstAgeS: 20 });

@@ -34,6 +34,9 @@ const MAX_NODE_SERIES = 500_000;
 /** The total length of the paths of a rule's saved watermarks. A node saves those of all its rules every few seconds. */
 const MAX_SAVED_PATHS_LENGTH = 1000;
 
+/** Counts show that a clock has stepped back, but not how far. */
+export const UNKNOWN_OFFSET_MS = 0;
+
 const NO_FINDINGS: BlindSpots = { devices: 0, missed: 0, examples: [] };
 
 /** The number of watermarks that all rules of a node keep. */
@@ -102,7 +105,9 @@ export class BlindSpotChecks {
     this.#rule = rule;
     this.#schedule = watched.schedule;
     // Late points make SILENT fire, so only a clock that is ahead can hide something from it.
-    this.#watermarks = rule.isOnlySilence ? [] : newestSelects(rule).map((select) => new Watermarks(select));
+    this.#watermarks = rule.isOnlySilence
+      ? []
+      : newestSelects(rule).map((select) => new Watermarks(select, options.precision));
     this.#windows = new LateWindows(options, parts, watched);
     const saved = assignment.progress.blindSpots;
     for (const { device, cause, offsetMs, at, isEvaluated } of saved?.examples ?? [])
@@ -166,6 +171,8 @@ export class BlindSpotChecks {
         reserve: () => this.#reserve(),
         onNewest,
         onLate: (points) => this.#addLate(points, at, now),
+        onStepBack: (device) =>
+          this.#late.set(device, { cause: "behind", offsetMs: UNKNOWN_OFFSET_MS, at: now, missedAt: now }),
       });
     if (this.#checked === undefined || this.#dueChecks > 1) this.#since = cluster.time.nowTicks();
     this.#dueChecks = 0;

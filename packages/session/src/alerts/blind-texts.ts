@@ -4,7 +4,7 @@ import { counted, durationText, msOfTicks } from "@ringtide/common";
 import { aggregatesLocf, callsIn, entryOf } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
-import { aheadTolerance } from "./blind-spots.ts";
+import { aheadTolerance, UNKNOWN_OFFSET_MS } from "./blind-spots.ts";
 import type { Rule } from "./definition.ts";
 import { NO_INSTANCES } from "./evaluate.ts";
 import { forEachNewest, newestSelects } from "./newest-points.ts";
@@ -56,7 +56,8 @@ function exampleText(example: BlindDevice, msSince: (time: bigint) => number): s
   const { device, cause, offsetMs, at, isEvaluated } = example;
   if (cause === "ahead") return `${device} (${spanText(offsetMs)} ahead)`;
   if (cause === "sparse") return `${device} (too sparse for FOR, noticed ${spanText(msSince(BigInt(at)))} ago)`;
-  const delay = cause === "behind" ? `${spanText(offsetMs)} behind` : `late batch of up to ${spanText(offsetMs)}`;
+  let delay = cause === "behind" ? `${spanText(offsetMs)} behind` : `late batch of up to ${spanText(offsetMs)}`;
+  if (offsetMs === UNKNOWN_OFFSET_MS) delay = "writes before its newest point";
   return `${device} (${delay}, noticed ${spanText(msSince(BigInt(at)))} ago, ${isEvaluated ? "evaluated late" : "not fully evaluated"})`;
 }
 

@@ -3,10 +3,12 @@
  * timestamp at the previous check. A point after it has arrived since then, and is late if its last window had already
  * been evaluated. A dead or slow sensor has no such point.
  */
+import type { Precision } from "@ringtide/common";
 import { earlier } from "@ringtide/query";
 import type { SelectStatement } from "@ringtide/sql";
 import type { WorkingQuery } from "../queries.ts";
 import { forEachNewest } from "./newest-points.ts";
+import { StalledSeries } from "./stalled-series.ts";
 
 const MAX_GAP_QUERIES = 4;
 
@@ -31,12 +33,14 @@ export interface WatermarkCheck {
   readonly batches: { readonly upTo: bigint; readonly minTicks: bigint } | undefined;
   /** Older points of a new series are imported history. */
   readonly historyUpTo: bigint;
-  /** How long a gap is checked for backfill. */
+  /** How long a gap is checked for backfill, and how long ago a series may have stalled to be watched. */
   readonly backfillTicks: bigint;
   /** Reserves memory for one more series, or returns false. */
   readonly reserve: () => boolean;
   readonly onNewest: (device: string, time: bigint) => void;
   readonly onLate: (points: LatePoints) => void;
+  /** Called for an overdue device that has written points before its newest one. */
+  readonly onStepBack: (device: string) => void;
 }
 
 interface OverdueDevice {
@@ -50,6 +54,8 @@ interface Watermark {
   check: number;
   /** True if its last advance left a gap. Gaps are normal for such a sender, so they are checked only once. */
   isSparse: boolean;
+  /** The value of `time` with which it was last passed to `StalledSeries`. */
+  stalledAt: bigint | undefined;
 }
 
 /** Time ranges that were empty when their devices resumed sending. A gateway may upload its backlog afterward. */
@@ -69,12 +75,14 @@ function mayBeBatch(before: bigint, newest: bigint, { batches }: WatermarkCheck)
 export class Watermarks {
   readonly #select: SelectStatement;
   readonly #marks = new Map<string, Watermark>();
+  readonly #stalled: StalledSeries;
   /** Oldest first. */
   #gaps: Gaps[] = [];
   #checks = 0;
 
-  constructor(select: SelectStatement) {
+  constructor(select: SelectStatement, precision: Precision) {
     this.#select = select;
+    this.#stalled = new StalledSeries(select, precision);
   }
 
   get size(): number {
@@ -87,7 +95,7 @@ export class Watermarks {
 
   /** Takes over a watermark from the rule's previous runner. */
   restore(device: string, time: bigint): void {
-    this.#marks.set(device, { time, check: this.#checks, isSparse: false });
+    this.#marks.set(device, { time, check: this.#checks, isSparse: false, stalledAt: undefined });
   }
 
   /** Returns the devices whose next point may be late. The newest come first, because the oldest are probably dead. */
@@ -104,6 +112,8 @@ export class Watermarks {
 
   async check(query: WorkingQuery, check: WatermarkCheck): Promise<void> {
     const { now, closedUpTo, onLate } = check;
+    // Counting comes first, so that a device that resumes meanwhile also has a new watermark.
+    const grown = await this.#stalled.findGrown(query, now, (device) => this.newestOf(device));
     const jumps = await this.#advance(query, check);
     if (closedUpTo === undefined) return;
     const starts = new Map<string, bigint>();
@@ -124,10 +134,26 @@ export class Watermarks {
     for (const [device, time] of jumps) {
       const isSparse = (this.newestOf(device) ?? closedUpTo) < closedUpTo;
       if (this.#marks.get(device)?.isSparse !== false) starts.delete(device);
-      this.#marks.set(device, { time, check: this.#checks, isSparse });
+      this.#marks.set(device, { time, check: this.#checks, isSparse, stalledAt: undefined });
     }
     if (starts.size > 0) this.#gaps.push({ starts, end: closedUpTo, foundAt: now, dueAt: now });
     await this.#checkGaps(query, check);
+    for (const [device, newest] of grown) if (this.newestOf(device) === newest) check.onStepBack(device);
+    await this.#stalled.add(query, this.#takeStalled(closedUpTo, check.backfillTicks), now);
+  }
+
+  /** Returns the watermarks of regular senders that have recently become overdue, each of them once. */
+  #takeStalled(closedUpTo: bigint, maxAgeTicks: bigint): ReadonlyMap<string, bigint> {
+    const { room } = this.#stalled;
+    const oldest = closedUpTo - maxAgeTicks;
+    const stalled = new Map<string, bigint>();
+    for (const [device, mark] of this.#marks) {
+      if (stalled.size === room) break;
+      if (mark.time >= closedUpTo || mark.time < oldest || mark.isSparse || mark.stalledAt === mark.time) continue;
+      mark.stalledAt = mark.time;
+      stalled.set(device, mark.time);
+    }
+    return stalled;
   }
 
   /** Advances the watermarks that cannot have passed a late point. Returns the newest times of the other devices. */
@@ -142,7 +168,8 @@ export class Watermarks {
       if (mark !== undefined) mark.check = number;
       const before = mark?.time ?? historyUpTo;
       if (closedUpTo !== undefined && before < closedUpTo && time > before) jumps.set(device, time);
-      else if (mark === undefined) this.#marks.set(device, { time, check: number, isSparse: false });
+      else if (mark === undefined)
+        this.#marks.set(device, { time, check: number, isSparse: false, stalledAt: undefined });
       else if (mayBeBatch(before, time, check)) jumps.set(device, time);
       else if (time !== mark.time) {
         mark.time = time;
