@@ -43,6 +43,41 @@ async function running(options: Partial<SimClusterOptions> = { nodes: 1 }, zone 
   };
 }
 
+describe("a row that arrives 100 s late", () => {
+  async function afterLateRow(...queries: string[]) {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 300);
+    await at.sql(...queries);
+    await at.cluster.run(EPOCH_MS + 150_000 - at.nowMs());
+    expect((await at.show())[0]).toMatchObject({ "last error": null });
+    await at.fill("root.raw.d", EPOCH_MS + 50_500, 1);
+    await at.cluster.run(120_000);
+    return { sums: await at.values("sums"), errors: (await at.show()).map((query) => query["last error"]) };
+  }
+
+  it("is reported if no run counts it, and only by the query that reads it", async () => {
+    const { sums, errors } = await afterLateRow(summing("sums", "raw", "10s"), summing("totals", "sums", "20s"));
+    expect(sums).not.toContain(11);
+    expect(errors).toEqual([expect.stringMatching(/^at least 1 point .* arrived after .*root.raw.d.*FOR/), null]);
+  });
+
+  it.each([
+    "SELECT avg(*) INTO root.sums.::(::) FROM root.raw.** GROUP BY time(10s)",
+    "SELECT max(v) AS peak INTO root.sums.d(v) FROM root.raw.* GROUP BY time(10s) HAVING peak > 0 ALIGN BY TAGS()",
+    "SELECT v * 2 INTO root.sums.d(v) FROM root.raw.d",
+    "SELECT max(m) INTO root.sums.d(v) FROM (SELECT avg(v) AS m FROM root.raw.d GROUP BY time(5s)) GROUP BY time(10s)",
+  ])("is reported for %s", async (select) => {
+    const { errors } = await afterLateRow(create("sums", select, "RESAMPLE EVERY 10s"));
+    expect(errors).toEqual([expect.stringMatching(/^at least 1 point /)]);
+  });
+
+  it("is not reported if FOR covers it", async () => {
+    const { sums, errors } = await afterLateRow(summing("sums", "raw", "10s", "RESAMPLE FOR 2m"));
+    expect(sums).toContain(11);
+    expect(errors).toEqual([null]);
+  });
+});
+
 describe("a chain of continuous queries", () => {
   it("waits for the queries that write its sources on other nodes, and passes on their corrections", async () => {
     const at = await running({ nodes: 3 });

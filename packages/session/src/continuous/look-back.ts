@@ -21,10 +21,10 @@ import { type RunRows, timeIs } from "./row-grid.ts";
 import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
 
 /** Admits a query in the run's session. `read` gets it with the run's settings, and starts it. */
-export type Ask = (
+export type Ask = <T>(
   select: SelectStatement,
-  read: (query: WorkingQuery, select: SelectStatement) => Promise<void>,
-) => Promise<void>;
+  read: (query: WorkingQuery, select: SelectStatement) => Promise<T>,
+) => Promise<T>;
 
 interface LookBackParts {
   readonly options: SessionServiceOptions;

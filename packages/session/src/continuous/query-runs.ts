@@ -4,6 +4,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
 import type { Chains } from "./chains.ts";
 import { type Definition, type Definitions, neededBefore } from "./definition.ts";
+import { LateRowChecks } from "./late-rows.ts";
 import { reviseEarlierWindows } from "./revisions.ts";
 import { computeRun, type RunParts } from "./run.ts";
 import { type Job, type JobKind, LOOK_EVERY_MS, type Runner } from "./runner.ts";
@@ -47,10 +48,11 @@ export class QueryRuns implements JobKind {
   jobOf(assignment: Assignment): Job | RingtideError {
     const definition = this.#parts.definitions.of(assignment.query.order);
     if (definition instanceof RingtideError) return definition;
-    return { schedule: definition.schedule, run: (now) => this.#run(assignment, definition, now) };
+    const lateRows = new LateRowChecks(this.#options, this.#parts);
+    return { schedule: definition.schedule, run: (now) => this.#run(assignment, definition, lateRows, now) };
   }
 
-  async #run(assignment: Assignment, definition: Definition, now: bigint): Promise<void> {
+  async #run(assignment: Assignment, definition: Definition, lateRows: LateRowChecks, now: bigint): Promise<void> {
     const { schedule } = definition;
     // A run that is still waiting need not contact the meta leader.
     if (assignment.waitsSinceMs !== undefined && (await this.#readyRun(assignment, definition, now)) === undefined)
@@ -67,7 +69,7 @@ export class QueryRuns implements JobKind {
     const run = { assignment, definition, border, range, isEarly };
     const revision = await reviseEarlierWindows(this.#options, this.#parts, run);
     const outcome = await computeRun(this.#options, this.#parts, run);
-    const warning = [revision.omitted, outcome.warning ?? revision.warning]
+    const warning = [revision.omitted, outcome.warning ?? revision.warning, await lateRows.check(run)]
       .filter((text) => text !== undefined)
       .join("; ");
     assignment.done(border, schedule, warning === "" ? outcome : { ...outcome, warning });
