@@ -9,7 +9,7 @@ function series(path: string, points: Readonly<Record<number, number | string>>)
   return {
     device: `root.hall.${device}`,
     measurement,
-    type: measurement === "state" ? DataType.TEXT : DataType.DOUBLE,
+    type: typeof Object.values(points)[0] === "string" ? DataType.TEXT : DataType.DOUBLE,
     points: Object.entries(points).map(([time, value]) => ({ time: BigInt(time), value })),
     tags: new Map([
       ["vendor", "acme"],
@@ -47,6 +47,10 @@ const PLANT = [
   series("d.time", { 1: 8 }),
   series("d.level", { 1: 2 }),
   series("d.flow", changesInDayShifts()),
+  series("e.kw", regular(60)),
+  series("e.mode", { 0: "on", 200: "off", 400: "on" }),
+  series("e.quality", { 100: "bad", 110: "bad", 300: "bad" }),
+  series("e.phase", Object.fromEntries(Object.keys(regular(60)).map((time, at) => [time, at % 2 ? "a" : "b"]))),
 ];
 
 class CountingCluster extends TestCluster {
@@ -106,6 +110,11 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     ...["ALIGN BY DEVICE", "ALIGN BY TAGS(vendor)", "GROUP BY TAGS(vendor)"].map(
       (clause) => `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running' ${clause}`,
     ),
+  ],
+  "mode has points only when it changes": [
+    "SELECT avg(kw) FROM root.hall.e WHERE {mode|locf(mode)} = 'on'",
+    "SELECT count(kw) FROM root.hall.e WHERE kw > 0 AND {mode|locf(mode)} != 'off' GROUP BY ([0, 600), 100ms)",
+    `SELECT max(kw) ${ALL} WHERE {mode|locf(mode)} IN ('on') ALIGN BY DEVICE`,
   ],
   "amps have points at different times": [
     `SELECT {volts * amps|locf(volts) * locf(amps)} ${A}`,
@@ -196,6 +205,14 @@ it.each([
   `SELECT duration_if(state = 'fault' AND power > 0) ${ALL} ALIGN BY DEVICE`,
 ])("a result that is rightly empty has no hint: %s", async (sql) => {
   expect((await ask(sql)).notes).toEqual([]);
+});
+
+it.each([
+  ["a flag that marks single points", "quality = 'bad'"],
+  ["a text that is sent with every point", "phase = 'a'"],
+  ["a key, which holds,", "mode = 'on' GROUP BY mode"],
+])("a condition on %s has no hint", async (_, condition) => {
+  expect((await ask(`SELECT avg(kw) FROM root.hall.e WHERE ${condition}`)).notes).toEqual([]);
 });
 
 describe.each([A, ALL])("a misspelled held series %s", (from) => {

@@ -57,6 +57,7 @@ import {
 } from "./hint-probes.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
 import type { QueryRun } from "./reply.ts";
+import { hintOnStateFilter } from "./state-filter-hint.ts";
 import { checkStatement } from "./warnings.ts";
 
 /** How many values are searched for gaps, and how many series with gaps are then probed. */
@@ -234,6 +235,7 @@ async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Pro
   if (preview.failure !== undefined) return joint;
   let hint = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
   hint ??= joint ?? (await hintOnMixedDevices(inspection));
+  if (empty.size === 0) hint ??= await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection));
   if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
