@@ -15,6 +15,7 @@ import {
 } from "@ringtide/common";
 import { type AnswerStyle, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
+  callsIn,
   formatTimestamp,
   hasKeyedTargets,
   hasPlaceholder,
@@ -96,6 +97,8 @@ export interface IntoOutcome {
   readonly points: number;
   /** Only with `asLines`. */
   readonly lines: Pick<LineRows, "count" | "mergedCount"> | undefined;
+  /** False for aggregates without windows, which are written at time 0. */
+  readonly hasTime: boolean;
   /** The most points of any entry of `targets`. */
   readonly maxWritten: number;
   readonly expired: ExpiredRows | undefined;
@@ -122,6 +125,13 @@ interface Run extends RunOptions {
   readonly pacer: Pacer;
   /** Notes about the statement itself. */
   readonly notes: readonly string[];
+}
+
+const TIME_ZERO_HINT =
+  "hint: aggregates without windows are written at time 0, so the result for another time range would replace this one. To keep a point for each period, add GROUP BY time() with its length";
+
+function hasTimeCondition({ select: { where } }: SelectIntoStatement): boolean {
+  return where !== undefined && callsIn(where).some(({ inputs }) => inputs.some(({ kind }) => kind === "time"));
 }
 
 /** Executes SELECT INTO, as a query that keeps its concurrency slot until its rows are written as blocks. */
@@ -154,13 +164,8 @@ export class SelectInto {
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
-      const { targets, points, lines, maxWritten, expired, skippedSources, roundingNote, finalNotes } = await this.run(
-        session,
-        statement,
-        request,
-        now,
-        how,
-      );
+      const outcome = await this.run(session, statement, request, now, how);
+      const { targets, points, lines, maxWritten, expired, skippedSources, roundingNote, finalNotes } = outcome;
       if (lines !== undefined)
         return {
           kind: "done",
@@ -172,6 +177,8 @@ export class SelectInto {
         };
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       notes.push(...finalNotes.filter((note) => !notes.includes(note)));
+      const takesHints = request.takesHints === true && session.dialect.answers.hasNotes;
+      if (takesHints && !outcome.hasTime && points > 0 && hasTimeCondition(statement)) notes.push(TIME_ZERO_HINT);
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
@@ -324,6 +331,7 @@ export class SelectInto {
       targetCount: summary.count,
       points: writer.writtenPoints,
       lines,
+      hasTime: rows.hasTime,
       maxWritten: writer.maxWritten,
       expired: writer.expired,
       skippedSources: rows.skipNotes ?? [],

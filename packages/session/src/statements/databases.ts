@@ -1,6 +1,6 @@
 /* Statements about databases, TTLs and retention policies. */
 
-import { databasePath, policyOfPath } from "@ringtide/common";
+import { counted, databasePath, policyOfPath } from "@ringtide/common";
 import { EVERYTHING, lists, type Need, needsToQuery, on, type StatementOf, textsOf } from "../access/needs.ts";
 import { notesOn } from "../access/view.ts";
 import { withExpiry, withSettings } from "../admin/cluster-shows.ts";
@@ -36,8 +36,18 @@ async function changeGroup(
 ): Promise<Changed> {
   const changed =
     ttlMs === undefined ? { affected: await run() } : await changeTtl({ path, reach: "all", ttlMs }, execution, run);
-  const note = settings?.["EXPIRE_SERIES"] === 1 ? execution.storageGroups.noteOnSeriesExpiry(path) : undefined;
-  return note === undefined ? changed : { ...changed, notes: [...(changed.notes ?? []), note] };
+  const notes = [
+    settings?.["EXPIRE_SERIES"] === 1 ? execution.storageGroups.noteOnSeriesExpiry(path) : undefined,
+    warningOnReplicas(settings?.["DATA_REPLICATION_FACTOR"] ?? 0, execution),
+  ].filter((note) => note !== undefined);
+  return notes.length === 0 ? changed : { ...changed, notes: [...(changed.notes ?? []), ...notes] };
+}
+
+/** SHOW DATABASES DETAILS repeats the setting, so its user would rely on replicas that do not exist. */
+function warningOnReplicas(wanted: number, { cluster, session }: Execution): string | undefined {
+  const { replicas } = cluster.metaState.plan;
+  if (wanted <= replicas || !session.dialect.answers.hasNotes) return undefined;
+  return `warning: DATA_REPLICATION_FACTOR has no effect: the cluster keeps ${counted(replicas, "replica")} of every database`;
 }
 
 export const DATABASE_STATEMENTS = {
