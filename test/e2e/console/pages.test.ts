@@ -87,7 +87,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
       Grafana: `url: http://${first?.influx}\n`,
       MQTT: `-h ${mqtt.host} -p ${mqtt.port} `,
       Python: `Session("${iotdb.host}", ${iotdb.port}, `,
-      psql: `ringtide tables -h '${first?.rpc},`,
+      psql: `ringtide tables -h "${first?.rpc},`,
       Java: `"jdbc:iotdb://${first?.iotdb}"`,
     }))
       await expect.poll(async () => (await examplesOf(page, name)).join("\n")).toContain(address);

@@ -1,4 +1,7 @@
-/* The configuration of each program on the Connect page. Each example that writes also shows up in the explorer. */
+/*
+ * The configuration of each program on the Connect page. Each example that writes also shows up in the explorer.
+ * Commands have one line and double quotes, so that they run in both sh and cmd.exe.
+ */
 
 import type { ConsoleLogin, ConsolePort } from "@ringtide/proto";
 import { type Address, addressesOf, httpUrl } from "../ui/addresses.ts";
@@ -29,7 +32,7 @@ interface Example {
 }
 
 const curl = ({ login, tls, user, password }: Target): string =>
-  `curl -sS --fail-with-body${login(` -u '${user}:${password}'`)}${tls(" --cacert ca.crt")}`;
+  `curl -sS --fail-with-body${login(` -u "${user}:${password}"`)}${tls(" --cacert ca.crt")}`;
 
 const EXAMPLES: Readonly<Record<Program, Example>> = {
   curl: {
@@ -38,11 +41,11 @@ const EXAMPLES: Readonly<Record<Program, Example>> = {
     steps: (to) => [
       [
         "Write a row in line protocol:",
-        `${curl(to)} '${to.url()}/write?db=plant' \\\n  --data-binary 'weather,station=roof temperature=21.5'`,
+        `${curl(to)} "${to.url()}/write?db=plant" --data-binary "weather,station=roof temperature=21.5"`,
       ],
       [
         "Read it with SQL:",
-        `${curl(to)} '${to.url()}/sql?format=csv' \\\n  --data-binary 'SELECT temperature FROM root.plant.weather.**'`,
+        `${curl(to)} "${to.url()}/sql?format=csv" --data-binary "SELECT temperature FROM root.plant.weather.**"`,
       ],
     ],
   },
@@ -86,8 +89,7 @@ datasources:
     steps: ({ host, port, login, tls, user, password }) => [
       [
         "Publish a message:",
-        `mosquitto_pub -h ${bare(host)} -p ${port}${login(` -u ${user} -P '${password}'`)}${tls(" --cafile ca.crt")} -q 1 \\
-  -t weather/roof -m '{"temperature": 21.5}'`,
+        `mosquitto_pub -h ${bare(host)} -p ${port}${login(` -u ${user} -P "${password}"`)}${tls(" --cafile ca.crt")} -q 1 -t weather/roof -m "{\\"temperature\\": 21.5}"`,
       ],
       [
         "Ringtide is not a broker. To let mosquitto forward its messages, save this as /etc/mosquitto/conf.d/ringtide.conf:",
@@ -157,14 +159,14 @@ await session.close();`,
   psql: {
     ports: ["client"],
     storageGroup: "root.plant",
-    steps: ({ all, tls, user, password }) => [
+    steps: ({ all, login, tls, user }) => [
       [
         "For standard SQL with joins, start the read-only gateway for PostgreSQL clients:",
-        `ringtide tables -h '${all.map(({ host, port }) => `${host}:${port}`).join()}'${tls(" --tls-ca ca.crt")}`,
+        `ringtide tables -h "${all.map(({ host, port }) => `${host}:${port}`).join()}"${tls(" --tls-ca ca.crt")}`,
       ],
       [
-        "List the tables from the same machine. The PostgreSQL drivers of pandas and BI tools take the same settings.",
-        `PGPASSWORD='${password}' psql -h 127.0.0.1 -p 15432 -U ${user} -d ringtide -c '\\dt'`,
+        `List the tables from the same machine, and type ${login("the user's password") || "root as the password"}. The PostgreSQL drivers of pandas and BI tools take the same settings.`,
+        `psql -h 127.0.0.1 -p 15432 -U ${user} -d ringtide -c "\\dt"`,
       ],
     ],
   },

@@ -19,7 +19,14 @@ export function nodetool(login: ConsoleLogin, rest: string): string {
   return commandLine(login, "sbin/nodetool.sh", rest);
 }
 
-/** Quotes a name for a POSIX shell, so that a copied command cannot run a stranger's text. */
+/** What sh changes inside double quotes. */
+const SPECIAL_IN_DOUBLE_QUOTES = /["$`!\p{Cc}]|\\(?:\\|$)/u;
+
+/**
+ * Quotes a name, so that a copied command cannot run a stranger's text. The page does not know where the command will
+ * run, so it prefers double quotes, which cmd.exe understands too. The other names are quoted only for sh.
+ */
 export function shellWord(text: string): string {
-  return /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  if (/^[\w.:/-]+$/.test(text)) return text;
+  return SPECIAL_IN_DOUBLE_QUOTES.test(text) ? `'${text.replaceAll("'", "'\\''")}'` : `"${text}"`;
 }
