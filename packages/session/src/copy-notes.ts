@@ -2,9 +2,10 @@
 
 import type { ClusterApi } from "@ringtide/cluster";
 import { isPrefixPath, listed, PathPattern, ttlsFor, ttlText } from "@ringtide/common";
-import type { ExportTask } from "@ringtide/proto";
 
 const topOf = ({ exactPrefix }: PathPattern): string => exactPrefix.join(".");
+
+type ExportTask = ClusterApi["metaState"]["exports"]["tasks"][number];
 
 interface Overlap {
   readonly task: ExportTask;
