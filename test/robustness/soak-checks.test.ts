@@ -47,7 +47,8 @@ describe("the level-off criterion", () => {
   }
 
   it.each<[Resource, number, number]>([
-    ["memory (MiB)", 150, 2],
+    ["resident memory (MiB)", 150, 2],
+    ["collected heap (MiB)", 60, 0.4],
     ["open files", 100, 2],
     ["Raft log (MiB)", 3, 0.2],
   ])("detects a leak of %s from %d by %d per minute, but accepts warm-up and peaks", (resource, level, leak) => {

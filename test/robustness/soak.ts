@@ -10,8 +10,9 @@ import { pythonWithoutSpark } from "./support/table-readers.ts";
 const USAGE = `Usage: npm run robustness -- soak [--minutes N] [--seed N]
 
 Five nodes with passwords and TLS take line protocol, MQTT and tablets. Dashboards, alerts, continuous queries, a TTL,
-sync, export and backups run. Nodes are killed, paused, silenced, cut off, added and removed, and deletions are made
-and undone. The cluster, the sync target, the export and a restored backup must equal a model, point by point.
+sync, export and backups run. Nodes are killed, paused, silenced, cut off, overloaded, added and removed. All of them
+lose power and return with wrong clocks. The SyncTool and the sync target restart, the default policy changes, and deletions
+are made and undone. The cluster, the sync target, the export and a restored backup must equal a model, point by point.
 Memory, open files and the Raft log must level off. Needs Linux, root, iproute2, and Python with venv.
 Exit code 1 if a check fails; 2 if the test could not run. Logs, samples and data are then kept.`;
 
@@ -20,7 +21,10 @@ const MIN_MINUTES = 2;
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    minutes: { value: "N", help: "duration of the load (default: 60); longer if a fault or activity is still missing" },
+    minutes: {
+      value: "N",
+      help: "duration of the rounds of faults (default: 60); longer if a fault or activity is still missing",
+    },
     seed: { value: "N", help: "random seed (default: random)" },
     keep: { help: "keep logs, samples and data also if the run passes" },
   });

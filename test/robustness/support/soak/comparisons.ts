@@ -61,8 +61,10 @@ export class Comparisons {
   #expiry(beganMs: number): Bounds {
     // Expiry ignores a forward jump of the wall clock, such as after a suspension of the machine.
     const jumpedMs = Math.max(0, Date.now() - (performance.timeOrigin + performance.now()));
+    // While the clocks are wrong, expiry may be late, but never early.
+    const isLate = this.#site.clocksRightSinceMs > beganMs;
     return {
-      absentBefore: beganMs - jumpedMs - this.#ttlMs - CLOCK_TOLERANCE_MS,
+      absentBefore: isLate ? -Infinity : beganMs - jumpedMs - this.#ttlMs - CLOCK_TOLERANCE_MS,
       optionalBefore: Date.now() - this.#ttlMs + CLOCK_TOLERANCE_MS,
     };
   }

@@ -31,6 +31,7 @@ export class Copies {
   readonly #lake: string;
   readonly #backups: string;
   readonly #keyFile: string;
+  #syncTool: Script | undefined;
   readonly #programs = new Map<NodeProcess, readonly Script[]>();
 
   private constructor(site: Site, journal: Journal, target: NodeProcess) {
@@ -65,22 +66,34 @@ export class Copies {
     return this.#site.serving.map(({ rpc }) => rpc).join();
   }
 
-  async #startExport(): Promise<void> {
-    const destination = pathToFileURL(this.#lake).href;
-    this.#site.startProgram("synctool", "start-synctool.sh", {
+  get #destination(): string {
+    return pathToFileURL(this.#lake).href;
+  }
+
+  async startSyncTool(): Promise<void> {
+    this.#syncTool = this.#site.startProgram("synctool", "start-synctool.sh", {
       ...this.#login,
       nodes: this.#addresses,
       "server.port": String(await freePort()),
-      destinations: destination,
+      destinations: this.#destination,
       commit_interval_ms: String(PERIOD_MS),
       memory_limit_bytes: String(256 * 1024 * 1024),
     });
+  }
+
+  async endSyncTool(isClean: boolean): Promise<void> {
+    if (this.#syncTool === undefined) throw new Error("the SyncTool has not been started");
+    await (isClean ? this.#site.stopProgram(this.#syncTool) : this.#site.endProgram(this.#syncTool));
+  }
+
+  async #startExport(): Promise<void> {
+    await this.startSyncTool();
     // Only an archive is guaranteed to get every row before it expires.
     await this.#site.operate({
       do: "createExport",
       path: "root",
       mode: "FULL_AND_CONTINUOUS",
-      destination,
+      destination: this.#destination,
       isArchive: true,
     });
   }
@@ -156,7 +169,18 @@ export class Copies {
     return flagsOf({ from: this.#backups, "key-file": this.#keyFile });
   }
 
+  /** A backup fails if the cluster stays unavailable, so a power cut justifies another attempt. */
   backUp(): Promise<void> {
+    return this.#journal.retry("back up", async () => {
+      const beganMs = Date.now();
+      if (this.#site.serving.length === 0) throw new TransientError("no node is serving");
+      await this.#runBackup().catch((error: Error) => {
+        throw this.#site.clocksRightSinceMs > beganMs ? new TransientError(error.message) : error;
+      });
+    });
+  }
+
+  #runBackup(): Promise<void> {
     const { passwordFile, authorityFile } = this.#site;
     const flags = flagsOf({
       to: this.#backups,

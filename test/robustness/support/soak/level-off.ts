@@ -7,13 +7,15 @@ export interface Sample {
 
 /** The growth that is tolerated: a share of the earlier value, plus a fixed amount. */
 const TOLERANCES = {
-  "memory (MiB)": { share: 0.1, amount: 8 },
+  "resident memory (MiB)": { share: 0.1, amount: 8 },
+  "collected heap (MiB)": { share: 0.05, amount: 2 },
   "open files": { share: 0.1, amount: 10 },
   "Raft log (MiB)": { share: 0.1, amount: 2 },
 } as const;
 export type Resource = keyof typeof TOLERANCES;
 
-/** Caches take 20 minutes to fill, and full collections can be 13 minutes apart. Shorter thirds show both as a leak. */
+const MEMORY: readonly Resource[] = ["resident memory (MiB)", "collected heap (MiB)"];
+/** Caches take 20 minutes to fill. Shorter thirds show that as a leak. */
 const MIN_JUDGED_MEMORY_MS = 50 * 60_000;
 const MIN_JUDGED_MS = 30 * 60_000;
 
@@ -33,7 +35,7 @@ export function trendOf(resource: Resource, samples: readonly Sample[]): Trend {
   const { share, amount } = TOLERANCES[resource];
   const limit = middle * (1 + share) + amount;
   const lengthMs = (samples.at(-1)?.atMs ?? 0) - (samples[0]?.atMs ?? 0);
-  const minMs = resource === "memory (MiB)" ? MIN_JUDGED_MEMORY_MS : MIN_JUDGED_MS;
+  const minMs = MEMORY.includes(resource) ? MIN_JUDGED_MEMORY_MS : MIN_JUDGED_MS;
   if (lengthMs < minMs) return { medians, limit, verdict: "too short to judge" };
   return { medians, limit, verdict: last <= limit ? "levels off" : "grows" };
 }

@@ -48,7 +48,9 @@ export class Monitor {
       // Pages of files are left out: the kernel drops them when it needs room, which could hide a leak.
       const sizes = [...readFileSync(`/proc/${pid}/status`, "utf8").matchAll(/^(?:RssAnon|VmSwap):\s*(\d+)/gm)];
       if (sizes.length === 0) continue; // it has just exited, which the site reports
-      this.#add(name, pid, "memory (MiB)", sizes.reduce((sum, [, kib]) => sum + Number(kib), 0) / 1024);
+      this.#add(name, pid, "resident memory (MiB)", sizes.reduce((sum, [, kib]) => sum + Number(kib), 0) / 1024);
+      const heapBytes = this.#site.instruments.heapBytesOf(pid);
+      if (heapBytes !== undefined) this.#add(name, pid, "collected heap (MiB)", heapBytes / MIB);
       this.#add(name, pid, "open files", readdirSync(`/proc/${pid}/fd`).length);
     }
     // A log outlives the processes of its node, so its history has no pid.
@@ -87,7 +89,7 @@ export class Monitor {
     }
   }
 
-  /** Flushes are not logged, so this counts those of the one node whose metrics are never reset. */
+  /** Flushes are not logged, so this counts those of the node whose metrics only a power cut resets. */
   async countFlushes(): Promise<void> {
     const { serving, access } = this.#site;
     const node = serving.find(({ number }) => number === LONG_LIVED_NODE);
@@ -97,7 +99,8 @@ export class Monitor {
       request(`${httpUrlOf(node)}/metrics`, { headers }),
     );
     appendFileSync(join(this.#site.directory, "metrics.txt"), `# ${new Date().toISOString()}\n${text}`);
-    this.#journal.counts.flushes = Number(/^ringtide_engine_close_seconds_count (\d+)/m.exec(text)?.[1] ?? 0);
+    const flushes = Number(/^ringtide_engine_close_seconds_count (\d+)/m.exec(text)?.[1] ?? 0);
+    this.#journal.counts.flushes = Math.max(this.#journal.counts.flushes, flushes);
   }
 
   /** The CPU time of this process and of all that it has started. */
@@ -117,19 +120,32 @@ export class Monitor {
   /** The last samples of the long-lived node. */
   get summary(): string {
     const own = [...this.#histories.values()].filter(({ name }) => name === LONG_LIVED[0]);
-    return `${LONG_LIVED[0]}: ${own.map(({ resource, samples }) => `${resource} ${samples.at(-1)?.value.toFixed(0)}`).join(", ")}`;
+    // The history of a later process replaces that of an earlier one.
+    const last = new Map(own.map(({ resource, samples }) => [resource, samples.at(-1)?.value.toFixed(0)]));
+    return `${LONG_LIVED[0]}: ${Array.from(last, (entry) => entry.join(" ")).join(", ")}`;
   }
 
   requireLevelOff(): void {
     this.#journal.print("medians of each third of the samples:");
-    for (const { name, resource, samples } of this.#histories.values()) {
+    const histories = [...this.#histories.values()];
+    const longest = new Set(LONG_LIVED.flatMap((name) => this.#longestOf(name, histories)));
+    for (const history of histories) {
+      const { name, resource, samples } = history;
       const { medians, limit, verdict } = trendOf(resource, samples);
       const subject = `${name}, ${resource}`;
       const text = `${medians.map((value) => value.toFixed(1)).join(", ")} (limit ${limit.toFixed(1)}): ${verdict}`;
       if (verdict === "grows") this.#journal.problem(subject, text);
-      else if (verdict === "levels off" || LONG_LIVED.includes(name)) this.#journal.print(`  ${subject}: ${text}`);
-      if (LONG_LIVED.includes(name) && medians.includes(0)) this.#journal.problem(subject, "nothing was measured");
+      else if (verdict === "levels off" || longest.has(history)) this.#journal.print(`  ${subject}: ${text}`);
+      if (longest.has(history) && medians.includes(0)) this.#journal.problem(subject, "nothing was measured");
     }
+  }
+
+  /** For each resource, the history of the process with this name that ran longest. */
+  #longestOf(name: string, histories: readonly History[]): History[] {
+    const own = histories.filter((one) => one.name === name).sort((a, b) => a.samples.length - b.samples.length);
+    const longest = new Map(own.map((history) => [history.resource, history]));
+    if (!longest.has("collected heap (MiB)")) this.#journal.problem(name, "its heap was not measured");
+    return [...longest.values()];
   }
 }
 

@@ -1,58 +1,30 @@
 import { addressOf } from "@ringtide/cli";
 import { fetchStatus, type NodeReport } from "@ringtide/client";
 import type { SeededRandom } from "@ringtide/testkit";
-import { pause } from "../load.ts";
 import type { NodeProcess } from "../node-process.ts";
 import type { Copies } from "./copies.ts";
 import { type Journal, TransientError } from "./journal.ts";
 import type { Site } from "./site.ts";
+import type { Phase } from "./site-faults.ts";
 
-const OUTAGES = ["killed", "paused", "silenced", "cut off"] as const;
+export const OUTAGES = ["killed", "paused", "silenced", "cut off"] as const;
 type Outage = (typeof OUTAGES)[number];
-type Fault = Outage | "added" | "removed";
 
-/** This node is never killed or removed, so that a leak has the whole run to show. */
+/** Only a power cut ends this node, so that a leak has all rounds to show. */
 export const LONG_LIVED_NODE = 1;
-const MIN_PHASE_MS = 4000;
-/** Longer than the timeouts of requests, and long enough that a returning node needs snapshots. */
-const MAX_PHASE_MS = 45_000;
 
-/** Injects faults in rounds, each of which has every kind once. At most one node is unavailable at a time. */
+/** The faults that affect one node. */
 export class NodeFaults {
   readonly #site: Site;
   readonly #copies: Copies;
   readonly #journal: Journal;
   readonly #random: SeededRandom;
-  readonly #runMs: number;
 
-  constructor(site: Site, copies: Copies, journal: Journal, random: SeededRandom, runMs: number) {
+  constructor(site: Site, copies: Copies, journal: Journal, random: SeededRandom) {
     this.#site = site;
     this.#copies = copies;
     this.#journal = journal;
     this.#random = random;
-    this.#runMs = runMs;
-  }
-
-  /** Always completes the first round. */
-  async run(): Promise<void> {
-    const untilMs = performance.now() + this.#runMs;
-    for (let round = 0; ; round++)
-      for (const fault of this.#planRound()) {
-        if (round > 0 && performance.now() > untilMs) return;
-        await this.#letPhasePass();
-        await this.#journal.check(`a node is ${fault}`, () => this.#inject(fault, round % 2 === 1));
-        await this.#journal.check(`recovery after a node was ${fault}`, () => this.#recover());
-      }
-  }
-
-  #planRound(): Fault[] {
-    const faults: Fault[] = ["added", "removed"];
-    for (const outage of OUTAGES) faults.splice(this.#random.below(faults.length + 1), 0, outage);
-    return faults;
-  }
-
-  #letPhasePass(): Promise<void> {
-    return pause(this.#random.between(MIN_PHASE_MS, Math.min(MAX_PHASE_MS, this.#runMs / 10)));
   }
 
   #pickNode(mayBeLongLived: boolean): NodeProcess {
@@ -60,18 +32,7 @@ export class NodeFaults {
     return this.#random.pick(nodes.sort((a, b) => a.number - b.number));
   }
 
-  /** With `disturbsMoves`, a node fails while the replicas of a joining or leaving node move. */
-  async #inject(fault: Fault, disturbsMoves: boolean): Promise<void> {
-    const duringMoves = async (): Promise<void> => {
-      if (disturbsMoves) await this.#inject(this.#random.pick(OUTAGES), false);
-    };
-    if (fault === "added") await this.#add(duringMoves);
-    else if (fault === "removed") await this.#remove(duringMoves);
-    else await this.#interrupt(fault);
-    this.#journal.count(`nodes ${fault}`);
-  }
-
-  async #interrupt(outage: Outage): Promise<void> {
+  async interrupt(outage: Outage, phase: Phase): Promise<void> {
     const site = this.#site;
     const node = this.#pickNode(outage !== "killed");
     const killsPrograms = outage === "killed" && this.#journal.counts["nodes killed"] % 2 === 0;
@@ -85,7 +46,7 @@ export class NodeFaults {
       } else if (outage === "paused") node.freeze();
       else if (outage === "silenced") await site.network.dropAll(node.number);
       else await site.network.isolate(node.number);
-      await this.#letPhasePass();
+      await phase();
       await this.#waitForReport(node, "is down", (report) => report?.alive === false);
     } finally {
       this.#journal.trace(`node ${node.number} returns`);
@@ -94,17 +55,19 @@ export class NodeFaults {
       if (!node.isRunning) await site.startMember(node);
       if (killsPrograms) await this.#copies.startPrograms(node);
     }
+    this.#journal.count(`nodes ${outage}`);
   }
 
-  async #add(duringMoves: () => Promise<void>): Promise<void> {
+  async add(duringMoves: () => Promise<void>): Promise<void> {
     const node = await this.#site.addMember();
     this.#journal.print(`node ${node.number} is added`);
     await this.#copies.startPrograms(node);
     await duringMoves();
     await this.#waitForReport(node, "has replicas", (report) => (report?.replicas ?? 0) > 0);
+    this.#journal.count("nodes added");
   }
 
-  async #remove(duringMoves: () => Promise<void>): Promise<void> {
+  async remove(duringMoves: () => Promise<void>): Promise<void> {
     const site = this.#site;
     const node = this.#pickNode(false);
     this.#journal.print(`node ${node.number} is removed`);
@@ -119,6 +82,7 @@ export class NodeFaults {
     });
     const { code, signal } = await node.ended;
     if (code !== 0) throw new Error(`node ${node.number} exited with ${code ?? signal}:\n${node.logTail()}`);
+    this.#journal.count("nodes removed");
   }
 
   /** A fault counts only if another node has observed its effect. */
@@ -133,7 +97,7 @@ export class NodeFaults {
   }
 
   /** Also restarts nodes that have crashed, which the site has reported, so that the run can find more. */
-  async #recover(): Promise<void> {
+  async recover(): Promise<void> {
     for (const node of this.#site.serving) if (!node.isRunning) await this.#site.startMember(node);
     await this.#site.waitUntilReplicated();
   }

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Session } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
 import { httpUrlOf } from "../protocol-cluster.ts";
+import { Backlog } from "./backlog.ts";
 import { Comparisons } from "./comparisons.ts";
 import { Copies } from "./copies.ts";
 import { Editor } from "./editor.ts";
@@ -10,8 +11,11 @@ import { Points } from "./model.ts";
 import { Monitor } from "./monitor.ts";
 import { NodeFaults } from "./node-faults.ts";
 import { Ovens } from "./ovens.ts";
+import { Policies } from "./policies.ts";
+import { Schedule } from "./schedule.ts";
 import { Screens } from "./screens.ts";
 import { APP, type Settings, Site } from "./site.ts";
+import { SiteFaults } from "./site-faults.ts";
 import { EXPIRING, RESAMPLE_MS, Streams, SUMS_BY_HOST } from "./streams.ts";
 
 const MINUTE_MS = 60_000;
@@ -40,20 +44,27 @@ export async function soak({ runMs, seed, settings, directory, journal }: SoakOp
     await ovens.listen(site);
     const setup = await site.connect();
     await createSchema(setup, ttlMs);
+    const policies = new Policies(site, model, journal);
+    await policies.create();
     const copies = await Copies.start(site, journal);
     await ovens.start(setup, runMs, random.fork());
     await setup.close();
     const session = await site.connect(site.serving, WRITE_TIMEOUT_MS);
     const streams = new Streams(site, session, model, journal);
+    const backlog = new Backlog(model, journal);
+    const nodeFaults = new NodeFaults(site, copies, journal, random.fork());
+    const siteFaults = new SiteFaults({ site, copies, backlog, policies, journal, random: random.fork() });
     const parts: Parts = {
       site,
       journal,
       copies,
       ovens,
       streams,
+      backlog,
+      policies,
       editor: new Editor(session, streams, model, journal, random.fork()),
       screens: new Screens(site, streams, model, journal),
-      faults: new NodeFaults(site, copies, journal, random.fork(), runMs),
+      faults: new Schedule({ nodeFaults, siteFaults, journal, random: random.fork(), runMs }),
       monitor: new Monitor(site, journal),
       comparisons: new Comparisons(site, copies, model, journal, ttlMs),
     };
@@ -71,9 +82,11 @@ interface Parts {
   readonly copies: Copies;
   readonly ovens: Ovens;
   readonly streams: Streams;
+  readonly backlog: Backlog;
+  readonly policies: Policies;
   readonly editor: Editor;
   readonly screens: Screens;
-  readonly faults: NodeFaults;
+  readonly faults: Schedule;
   readonly monitor: Monitor;
   readonly comparisons: Comparisons;
 }
@@ -96,7 +109,7 @@ async function createSchema(session: Session, ttlMs: number): Promise<void> {
     `CREATE USER ${APP.user} '${APP.password}'`,
     `GRANT USER ${APP.user} PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES, READ_TIMESERIES ON root`,
     `CREATE DATABASE ${EXPIRING} WITH TTL=${ttlMs}`,
-    ...["telegraf", "mqtt", "plant", "ovens", "sums"].map((name) => `CREATE DATABASE root.${name}`),
+    ...["telegraf", "mqtt", "plant", "ovens", "sums", "backlog"].map((name) => `CREATE DATABASE root.${name}`),
     SUMS_BY_HOST,
   ];
   for (const sql of statements) await session.execute(sql);
@@ -104,7 +117,8 @@ async function createSchema(session: Session, ttlMs: number): Promise<void> {
 
 /** Runs all activities at once, until the faults have ended. */
 async function runLoad(parts: Parts, runMs: number): Promise<void> {
-  const { journal, copies, ovens, streams, editor, screens, faults, monitor, comparisons } = parts;
+  const { journal, copies, ovens, streams, backlog, policies, editor, screens, faults, monitor, comparisons } = parts;
+  const pendingFrom = (): number => Math.min(streams.record(), backlog.pendingFrom, policies.pendingFrom);
   const ended = new AbortController();
   const repeat = async (subject: string, pauseMs: number, step: () => Promise<void> | void): Promise<void> => {
     while (await sleep(pauseMs, true, { signal: ended.signal }).catch(() => false)) await journal.check(subject, step);
@@ -121,9 +135,10 @@ async function runLoad(parts: Parts, runMs: number): Promise<void> {
     repeat("tablets", 4000, () => streams.writeTablets()),
     repeat("changes and deletions", 3000, async () => {
       if (performance.now() < comparedMs + checkEveryMs) return editor.step();
-      await journal.check("comparison under load", () => comparisons.underLoad(streams.record()));
+      await journal.check("comparison under load", () => comparisons.underLoad(pendingFrom()));
       comparedMs = performance.now();
     }),
+    repeat("the default policy", 5000, () => policies.write()),
     repeat("dashboards", 7000, () => (views++ % (VIEWS_PER_SAVE + 1) === 0 ? screens.save() : screens.view())),
     repeat("live values", 1000, () => screens.followLiveValues()),
     repeat("alerts", checkEveryMs, () => ovens.checkAlerts(Date.now() - RESAMPLE_MS)),
@@ -166,21 +181,28 @@ function progressPrinter({ journal, copies, streams, monitor }: Parts): () => vo
   };
 }
 
-async function checkResults({ site, journal, copies, ovens, screens, monitor, comparisons }: Parts): Promise<void> {
+async function checkResults(parts: Parts): Promise<void> {
+  const { site, journal, copies, ovens, policies, screens, monitor, comparisons } = parts;
   await journal.check("continuous queries", () => comparisons.waitForContinuousQueries());
   const lastChangeMs = Date.now();
   // These come first, while the database with a TTL still has points.
   await journal.check("the cluster", () => comparisons.cluster());
   await journal.check("the last backup under load", () => comparisons.lastBackupUnderLoad());
-  await journal.check("the restored backup", async () => screens.requireLastRevision(await comparisons.backup()));
+  await journal.check("the restored backup", async () => {
+    const restored = await comparisons.backup();
+    await screens.requireLastRevision(restored);
+    await policies.requireDefault(restored);
+  });
   await journal.check("replicas", () => comparisons.replicas());
   for (const node of site.serving) {
     await journal.check("replicas", () => comparisons.cluster(node));
     await journal.check("dashboards", () => screens.requireLastRevision(node));
+    await journal.check("the default policy", () => policies.requireDefault(node));
   }
   await journal.check("alerts", () => journal.retry("all alerts arrive", () => ovens.checkAlerts(Infinity)));
   await journal.check("sync", () => copies.waitFor("sync", lastChangeMs));
   await journal.check("the sync target", () => comparisons.syncTarget());
+  await journal.check("the default policy of the sync target", () => policies.requireDefault(copies.target));
   await journal.check("export", () => copies.waitFor("export", lastChangeMs));
   await journal.check("the export", () => comparisons.export());
   await journal.check("logs", () => monitor.readLogs());

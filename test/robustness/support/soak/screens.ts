@@ -42,7 +42,7 @@ export class Screens {
   readonly #model: Points;
   readonly #journal: Journal;
   /** A login is valid on one node, and must survive its restarts. */
-  readonly #cookies = new Map<NodeProcess, string>();
+  readonly #logins = new Map<NodeProcess, { readonly cookie: string; readonly sinceMs: number }>();
   /** What was saved, by revision. */
   readonly #saved = new Map<number, Dashboard>();
   #revision = 0;
@@ -55,14 +55,24 @@ export class Screens {
   }
 
   async #call<T>(node: NodeProcess, name: string, body?: object): Promise<T> {
-    if (name !== "login" && !this.#cookies.has(node)) await this.#call(node, "login", APP);
+    if (name !== "login" && !this.#logins.has(node)) await this.#call(node, "login", APP);
+    const sinceMs = Date.now();
     const { text, headers } = await request(`${httpUrlOf(node)}/console/${name}`, {
-      headers: { "ringtide-console": "1", cookie: this.#cookies.get(node) ?? "" },
+      headers: { "ringtide-console": "1", cookie: this.#logins.get(node)?.cookie ?? "" },
       ...(body && { method: "POST", body: JSON.stringify(body) }),
+    }).catch((error: Error) => {
+      throw this.#forgetExpiredLogin(node, error) ? new TransientError(error.message) : error;
     });
     const cookie = headers.get("set-cookie")?.split(";")[0];
-    if (cookie !== undefined) this.#cookies.set(node, cookie);
+    if (cookie !== undefined) this.#logins.set(node, { cookie, sinceMs });
     return JSON.parse(text || "null") as T;
+  }
+
+  /** A login may end early only if the clocks have been wrong since it began. */
+  #forgetExpiredLogin(node: NodeProcess, error: Error): boolean {
+    const sinceMs = this.#logins.get(node)?.sinceMs ?? Infinity;
+    const hasExpired = error.message.includes("UNAUTHENTICATED") && this.#site.clocksRightSinceMs > sinceMs;
+    return hasExpired && this.#logins.delete(node);
   }
 
   #load(node: NodeProcess): Promise<ConsoleDashboard> {

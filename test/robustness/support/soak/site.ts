@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setDefaultCACertificates } from "node:tls";
 import { createAuthority, createCertificate, type Issued } from "@ringtide/certs";
-import { addressOf } from "@ringtide/cli";
+import { addressOf, NODE_ENVIRONMENT } from "@ringtide/cli";
 import {
   type AskOptions,
   connect,
@@ -13,7 +13,7 @@ import {
 } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
 import { succeeded } from "../../../support/backups.ts";
-import { Script } from "../../../support/scripts.ts";
+import { Script, type ScriptOptions } from "../../../support/scripts.ts";
 import { atExit } from "../at-exit.ts";
 import { Cluster } from "../cluster.ts";
 import { Namespaces } from "../namespaces.ts";
@@ -22,6 +22,7 @@ import type { NodeProcess } from "../node-process.ts";
 import { httpUrlOf, ownPorts } from "../protocol-cluster.ts";
 import { SHORT_LOGS, SMALL_FILES } from "../settings.ts";
 import { request } from "./http.ts";
+import { Instruments } from "./instruments.ts";
 import { type Journal, TransientError, WAIT_LIMIT_MS } from "./journal.ts";
 
 export type Settings = Readonly<Record<string, string>>;
@@ -58,8 +59,9 @@ export function flagsOf(settings: Settings): string[] {
   return Object.entries(settings).flatMap(([key, value]) => [`--${key}`, value]);
 }
 
+/** Includes the times that the clocks show after a power cut. */
 function validity(): { readonly fromMs: number; readonly days: number } {
-  return { fromMs: Date.now() - 3_600_000, days: 90 };
+  return { fromMs: Date.now() - 365 * 86_400_000, days: 15 * 365 };
 }
 
 /** The network, credentials and processes of a run. Reports every process that exits unexpectedly. */
@@ -70,6 +72,9 @@ export class Site {
   readonly authorityFile: string;
   readonly receiversFile: string;
   readonly access: AskOptions;
+  readonly instruments: Instruments;
+  /** Infinite while the clocks of the members are wrong. */
+  clocksRightSinceMs = 0;
   /** The members whose process is ready. Paused and partitioned ones stay listed, so that clients run into them. */
   readonly serving: NodeProcess[] = [];
   /** All nodes that were ever started, including the sync target and the restored node, with their names. */
@@ -89,6 +94,7 @@ export class Site {
     this.authorityFile = join(directory, "ca.crt");
     this.receiversFile = join(directory, "alert-receivers.json");
     this.access = { ...ROOT, tls: { authorities: authority.certificate } };
+    this.instruments = new Instruments(directory);
     this.#journal = journal;
     this.#authority = authority;
     this.#settings = { ...SETTINGS, ...settings };
@@ -146,7 +152,13 @@ export class Site {
   }
 
   async startNode(node: NodeProcess, name: string, joins = false): Promise<void> {
-    node.startWith({ joins, environment: { ...SMALL_MACHINE, RINGTIDE_ROOT_PASSWORD_FILE: this.passwordFile } });
+    const machine = this.#cluster?.nodes.includes(node) === true ? node.number : undefined;
+    const environment = {
+      ...SMALL_MACHINE,
+      ...this.instruments.environmentOf(machine, NODE_ENVIRONMENT.NODE_OPTIONS),
+      RINGTIDE_ROOT_PASSWORD_FILE: this.passwordFile,
+    };
+    node.startWith({ joins, environment });
     this.nodes.set(node, name);
     this.#watch(
       name,
@@ -177,10 +189,10 @@ export class Site {
     return node;
   }
 
-  /** Announces that a member's process is about to exit. */
+  /** Announces that a node's process is about to exit. */
   expectExit(node: NodeProcess): void {
     this.running.delete(node.pid);
-    this.serving.splice(this.serving.indexOf(node), 1);
+    if (this.serving.includes(node)) this.serving.splice(this.serving.indexOf(node), 1);
   }
 
   #watch(name: string, pid: number, exited: Promise<string>): void {
@@ -190,8 +202,8 @@ export class Site {
     });
   }
 
-  #spawn(name: string, file: string, args: readonly string[], through: readonly string[] = []): Script {
-    const script = new Script(file, args, { through, input: "", cwd: this.directory });
+  #spawn(name: string, file: string, args: readonly string[], options: ScriptOptions = {}): Script {
+    const script = new Script(file, args, { ...options, input: "", cwd: this.directory });
     for (const output of [script.child.stdout, script.child.stderr])
       output?.on("data", (text: string) => appendFileSync(join(this.directory, `${name}.log`), text));
     const cancelKill = atExit(() => script.child.kill("SIGKILL"));
@@ -203,11 +215,14 @@ export class Site {
     return script;
   }
 
-  /** Starts a program of `sbin` that must keep running, in the network namespace of `node` if one is given. */
+  /** Starts a program of `sbin` that must keep running, on the machine of `node` if one is given. */
   startProgram(name: string, file: string, settings: Settings, node?: NodeProcess): Script {
     const home = join(this.directory, name);
     mkdirSync(home, { recursive: true });
-    const script = this.#spawn(name, file, flagsOf({ home, ...settings }), node?.spec.command);
+    const script = this.#spawn(name, file, flagsOf({ home, ...settings }), {
+      through: node?.spec.command ?? [],
+      env: this.instruments.environmentOf(node?.number),
+    });
     const exited = script.finished().then(({ code, err }) => `${code ?? script.child.signalCode}\n${err.slice(-1000)}`);
     this.#watch(name, script.child.pid ?? 0, exited);
     return script;
@@ -218,9 +233,19 @@ export class Site {
     await script.end();
   }
 
+  /** Ends a program with SIGTERM, after which it must exit with 0. */
+  async stopProgram(script: Script): Promise<void> {
+    this.running.delete(script.child.pid ?? 0);
+    script.child.kill("SIGTERM");
+    await this.#requireSuccess(script);
+  }
+
   /** Runs a program of `sbin`, which must succeed. */
-  async runProgram(file: string, args: readonly string[]): Promise<void> {
-    const script = this.#spawn(file, file, args);
+  runProgram(file: string, args: readonly string[]): Promise<void> {
+    return this.#requireSuccess(this.#spawn(file, file, args));
+  }
+
+  async #requireSuccess(script: Script): Promise<void> {
     const timer = setTimeout(() => script.child.kill("SIGKILL"), WAIT_LIMIT_MS);
     await succeeded(script.finished()).finally(() => clearTimeout(timer));
   }
@@ -228,11 +253,12 @@ export class Site {
   /** Picks a member at random. Taking turns would send each periodic caller to the same few nodes. */
   anyNode(): NodeProcess {
     const node = this.serving[this.#random.below(this.serving.length)];
-    if (node === undefined) throw new Error("no node is serving");
+    if (node === undefined) throw new TransientError("no node is serving");
     return node;
   }
 
   connect(nodes: readonly NodeProcess[] = this.serving, timeoutMs = 60_000): Promise<Session> {
+    if (nodes.length === 0) throw new TransientError("no node is serving");
     return connect({
       ...this.access,
       addresses: nodes.map(({ rpc }) => rpc),
