@@ -112,6 +112,18 @@ describe("a clock that steps back", () => {
     expect(await at.blindNotes()).toHaveLength(1);
   });
 
+  it("is not suspected after one import of old points", async () => {
+    const at = await watching();
+    for (let i = 0; i < 3; i++) {
+      await at.send("tank", [0, 50]);
+      await at.wait(2);
+    }
+    await at.wait(20);
+    await at.send("tank", [EPOCH_MS / 1000 - 1000, 50]);
+    await at.wait(120);
+    expect(await at.spots()).toBeNull();
+  });
+
   it("stays reported until an hour after it is corrected", async () => {
     const at = await watching(LOW, { timing: "OVER 4m EVERY 2m" });
     const sendFor = async (hours: number, ageS: number) => {

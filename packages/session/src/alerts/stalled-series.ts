@@ -61,7 +61,7 @@ export class StalledSeries {
   }
 
   /**
-   * Counts each group whenever its age has doubled. Returns the devices that have gained points, with the timestamps
+   * Counts each group whenever its age has doubled. Returns the devices that keep gaining points, with the timestamps
    * at which they stalled. The caller must then rule out that they have simply resumed.
    */
   async findGrown(
@@ -79,7 +79,8 @@ export class StalledSeries {
       for (const [device, points] of await this.#count(query, [...devices.keys()], start, end)) {
         const stalled = devices.get(device);
         if (stalled === undefined) continue;
-        if (points > stalled.points) grown.set(device, stalled.newest);
+        // Growth in a single count is probably an import or an undo.
+        if (points > stalled.points && stalled.hasGrown) grown.set(device, stalled.newest);
         stalled.hasGrown ||= points > stalled.points;
         stalled.points = points;
       }
