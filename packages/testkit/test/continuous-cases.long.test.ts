@@ -58,7 +58,7 @@ describe("a row that arrives 100 s late", () => {
   it("is reported if no run counts it, and only by the query that reads it", async () => {
     const { sums, errors } = await afterLateRow(summing("sums", "raw", "10s"), summing("totals", "sums", "20s"));
     expect(sums).not.toContain(11);
-    expect(errors).toEqual([expect.stringMatching(/^at least 1 point .* arrived after .*root.raw.d.*FOR/), null]);
+    expect(errors).toEqual([expect.stringMatching(/^at least 1 point .* arrived after [^.]*FOR/), null]);
   });
 
   it.each([
@@ -69,6 +69,11 @@ describe("a row that arrives 100 s late", () => {
   ])("is reported for %s", async (select) => {
     const { errors } = await afterLateRow(create("sums", select, "RESAMPLE EVERY 10s"));
     expect(errors).toEqual([expect.stringMatching(/^at least 1 point /)]);
+  });
+
+  it("is not reported if WHERE may exclude it", async () => {
+    const select = "SELECT sum(v) INTO root.sums.d(v) FROM root.raw.d WHERE v < 0 GROUP BY time(10s)";
+    expect((await afterLateRow(create("sums", select, "RESAMPLE EVERY 10s"))).errors).toEqual([null]);
   });
 
   it("is not reported if FOR covers it", async () => {

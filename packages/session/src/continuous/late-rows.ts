@@ -14,6 +14,8 @@ import { actAsCreator, type Run, type RunParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 
 const PAUSE_MS = 60_000;
+/** The run waits for the counts, so a slow one must not put the query behind its schedule. */
+const COUNT_TIMEOUT_MS = 2000;
 const SAMPLED_DEVICES = 100;
 /** The counted range grows to this length, so that delays of many runs are found too. */
 const MAX_RANGE_MS = 3_600_000;
@@ -47,7 +49,6 @@ export class LateRowChecks {
     const rows = grid.rowsOf(range);
     const end = earlier(rows.readEnd, grid.rowsOf(schedule.rangeOf(schedule.after(border))).start);
     if (rows.start >= rows.end || rows.start >= end) return undefined;
-    this.#notBeforeMs = clock.monotonicMs() + PAUSE_MS;
     const series = sampledSeries(definition);
     // A query in a chain recomputes the rows that its upstream queries add.
     if (series === undefined || this.#parts.chains.writersOf(definition.reads).length > 0) return undefined;
@@ -55,11 +56,15 @@ export class LateRowChecks {
       return await this.#compare(run, series, { start: rows.start, end });
     } catch (error) {
       if (assignment.over.signal.aborted) throw error;
+      // The next check starts with a short range again.
+      this.#sample = undefined;
       logger.info("failed to check a continuous query for late rows", {
         name: assignment.query.order.name,
         reason: asRingtideError(error).message,
       });
       return undefined;
+    } finally {
+      this.#notBeforeMs = clock.monotonicMs() + PAUSE_MS;
     }
   }
 
@@ -67,7 +72,7 @@ export class LateRowChecks {
   async #compare(run: Run, series: CountedSeries, completed: RunRange): Promise<string | undefined> {
     const { precision } = this.#options;
     const { assignment, definition, border } = run;
-    const { ask } = await actAsCreator(this.#options, this.#parts, assignment, definition, border);
+    const { ask } = await actAsCreator(this.#options, this.#parts, assignment, definition, border, COUNT_TIMEOUT_MS);
     const count = (range: RunRange) => ask(countSelect(series, range), countPoints);
     const before = this.#sample;
     const recounted = before && (await count(before.range));
@@ -75,14 +80,12 @@ export class LateRowChecks {
     const range = { start: isGrowing ? before.range.start : completed.start, end: completed.end };
     this.#sample = { border, range, points: await count(range) };
     if (before === undefined || recounted === undefined) return undefined;
-    const late = Array.from(recounted, ([device, points]) => ({
-      device,
-      points: points - (before.points.get(device) ?? points),
-    })).filter(({ points }) => points > 0);
-    if (late[0] === undefined) return undefined;
-    const total = late.reduce((sum, { points }) => sum + points, 0);
+    let total = 0;
+    for (const [device, points] of recounted) total += Math.max(0, points - (before.points.get(device) ?? points));
+    if (total === 0) return undefined;
     const shown = (time: bigint): string => formatTimestamp(time, precision, assignment.query.order.zone);
-    return `at least ${counted(total, "point")} from ${shown(before.range.start)} to ${shown(before.range.end)} arrived after the last run of their windows, as in ${late[0].device}: compute that range with SELECT INTO, and create the query with a RESAMPLE FOR that covers the delay`;
+    // No device is named, because users with MONITOR see this text even if they may not read the source.
+    return `at least ${counted(total, "point")} from ${shown(before.range.start)} to ${shown(before.range.end)} arrived after the last run of their windows: compute that range with SELECT INTO, and create the query with a RESAMPLE FOR that covers the delay`;
   }
 }
 
@@ -96,7 +99,8 @@ function sampledSeries({ statement, inexactness }: SqlDefinition): CountedSeries
     .filter(
       ({ text, isTag, isReference }) => !isTag && !isReference && text !== "**" && nodesOfTarget(text).length === 1,
     );
-  if (inexactness !== undefined || hasMeters || paths.length === 0) return undefined;
+  // A late row that WHERE excludes would not have changed the result.
+  if (inexactness !== undefined || hasMeters || select.where !== undefined || paths.length === 0) return undefined;
   const items = Array.from(new Map(paths.map(({ text, place }) => [text, place])), ([text, place]) => ({
     expression: { kind: "series", path: { text, place } } as const,
     alias: undefined,

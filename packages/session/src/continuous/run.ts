@@ -119,9 +119,11 @@ export async function actAsCreator(
   attempt: Attempt,
   definition: SqlDefinition,
   border: bigint,
+  timeoutMs = 0,
 ): Promise<Creator> {
   const { statement, dialect } = definition;
-  const { session, request } = creatorOf(options, attempt, definition);
+  const { session, request: unlimited } = creatorOf(options, attempt, definition);
+  const request = { ...unlimited, timeoutMs };
   const { principal } = session;
   await guard.requireFor(session, needsToCopy(statement.body), request.sql);
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
