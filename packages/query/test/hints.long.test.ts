@@ -48,7 +48,8 @@ const PLANT = [
   series("d.level", { 1: 2 }),
   series("d.flow", changesInDayShifts()),
   series("e.kw", regular(60)),
-  series("e.mode", { 0: "on", 200: "off", 400: "on" }),
+  series("e.mode", { 0: "on", 100: "off", 200: "on", 300: "off", 400: "on", 500: "off" }),
+  series("e.verdict", { 100: "pass", 300: "fail" }),
   series("e.quality", { 100: "bad", 110: "bad", 300: "bad" }),
   series("e.phase", Object.fromEntries(Object.keys(regular(60)).map((time, at) => [time, at % 2 ? "a" : "b"]))),
 ];
@@ -111,7 +112,7 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
       (clause) => `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running' ${clause}`,
     ),
   ],
-  "mode has points only when it changes": [
+  "mode appears to have points only when it changes": [
     "SELECT avg(kw) FROM root.hall.e WHERE {mode|locf(mode)} = 'on'",
     "SELECT count(kw) FROM root.hall.e WHERE kw > 0 AND {mode|locf(mode)} != 'off' GROUP BY ([0, 600), 100ms)",
     `SELECT max(kw) ${ALL} WHERE {mode|locf(mode)} IN ('on') ALIGN BY DEVICE`,
@@ -209,6 +210,7 @@ it.each([
 
 it.each([
   ["a flag that marks single points", "quality = 'bad'"],
+  ["a few events that happen to differ", "verdict = 'pass'"],
   ["a text that is sent with every point", "phase = 'a'"],
   ["a key, which holds,", "mode = 'on' GROUP BY mode"],
 ])("a condition on %s has no hint", async (_, condition) => {

@@ -13,6 +13,8 @@ import { type CheckedSelect, measurementsIn, sampleOf, withLocf } from "./hint-p
 const EQUALITIES: readonly string[] = ["=", "!=", "in", "not in"];
 /** A text with more values is a message or an identifier. */
 const MAX_STATES = 16;
+/** Fewer events may alternate by chance. */
+const MIN_CHANGES = 6;
 
 /** `filters` are the series of WHERE that do not hold, and `range` is the query's time range. */
 export async function hintOnStateFilter(
@@ -39,7 +41,7 @@ export async function hintOnStateFilter(
   });
   if (2 * pointsWithState >= points) return undefined;
   const text = await probes.suggestValid(select, filters.filter((path) => path.text === state.text).map(withLocf));
-  return `${device}.${state.text} has points only when it changes, so WHERE skips most points of ${subject.text}. To test the latest value at each time, ${text === undefined ? "use locf in WHERE" : `write: ${text}`}`;
+  return `${device}.${state.text} appears to have points only when it changes, so WHERE skips most points of ${subject.text}. To test the latest value at each time, ${text === undefined ? "use locf in WHERE" : `write: ${text}`}`;
 }
 
 function isComparedAsState({ where }: SelectStatement, { text }: PathText): boolean {
@@ -66,7 +68,6 @@ async function deviceSendingChanges(
     return batch.partitions.at(-1) !== device;
   });
   const states = new Set(values).size;
-  return states > 1 && states <= MAX_STATES && values.every((value, at) => value !== values[at - 1])
-    ? device
-    : undefined;
+  const hasOnlyChanges = values.length >= MIN_CHANGES && values.every((value, at) => value !== values[at - 1]);
+  return hasOnlyChanges && states <= MAX_STATES ? device : undefined;
 }
