@@ -60,7 +60,9 @@ export class Meeting {
     const choose = this.#beginsAnew ? restartFromScratch : feedFor;
     const feed = await choose(this.#node, source, welcome, this.#settings);
     if (this.#beginsAnew)
-      this.#logger.warn("all rows will be sent again. Remove --from-start now, or the next start begins again too");
+      this.#logger.warn(
+        "all rows will be sent again. Remove --from-start now, or the next start will also send them again",
+      );
     this.#beginsAnew = false;
     this.#feed = feed.id;
     return { source, feed };

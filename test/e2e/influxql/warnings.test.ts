@@ -55,7 +55,7 @@ it.each([
 ])("DELETE WHERE %s warns if OR does not limit the condition on time", async (condition, warns, left) => {
   await client.write(["d,h=a v=1 1", "d,h=a v=2 2", "d,h=b v=3 1", "d,h=b v=4 2"]);
   const warnings = await warningsOf(`DELETE FROM d WHERE ${condition}`);
-  expect(warnings).toMatch(warns ? /^the condition on time also applies to the other side of OR/ : /^$/);
+  expect(warnings).toMatch(warns ? /^OR with a condition on time acts as AND/ : /^$/);
   expect((await client.rows("SELECT v FROM d GROUP BY h")).map(([, value]) => value)).toEqual(left);
 });
 

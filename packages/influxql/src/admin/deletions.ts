@@ -52,7 +52,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
   if (hasTimeBesideOr(deletion.where))
     context.warn(
-      "the condition on time also applies to the other side of OR, so points outside its range were kept: to delete them, send one statement for each side",
+      "OR with a condition on time acts as AND, so only points that match both sides were deleted: send one statement for each side",
     );
   const knownTags = new Set<string>();
   for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, knownTags, context)) {
