@@ -62,6 +62,9 @@ export class Leadership {
     for (const voter of status.configuration.voters)
       if (peers.isStalled(voter) || this.#brokenLinksOf(voter) > 0) this.#faultAtMs.set(voter, clock.monotonicMs());
     if (status.role !== "leader") {
+      // If the preferred leader hands over, its reason arrives only with a later heartbeat.
+      if (status.leader !== 0 && status.leader === this.#parts.home())
+        this.#nextHomeMs = clock.monotonicMs() + MOVE_INTERVAL_MS;
       this.#holdBack(status);
       return;
     }

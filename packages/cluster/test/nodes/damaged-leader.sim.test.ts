@@ -130,3 +130,16 @@ it("fails with DISK_CORRUPT immediately when there is only one replica", () =>
     for (const level of ["strong", "mid", "weak"] as const)
       await expect(count(nodes, 1, level)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   }));
+
+it("a leader does not hand back before a heartbeat can have told it why the preferred leader handed over", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3, SHORT);
+    await nodes.untilNode1Leads();
+    await nodes.pass(5000);
+    await writeLarge(nodes.node(1), 0);
+    nodes.replica(1).raft.transferLeadership(2);
+    await nodes.until("node 2 leads", () => leads(nodes, 2));
+    await nodes.pass(1500);
+    expect(leads(nodes, 2)).toBe(true);
+    await nodes.untilNode1Leads();
+  }));
