@@ -2,6 +2,7 @@ import {
   type Clock,
   type Deferred,
   deferred,
+  hasCode,
   type Random,
   RingtideError,
   randomBelow,
@@ -282,6 +283,17 @@ export class WriteGate {
     this.#connectionsSinceWrite = 0;
     const queue = this.#queueOf(protocol);
     if (this.#isTooLong(queue, queue.waitingBytes)) throw this.#reject(queue);
+  }
+
+  /** Calls `check`, and reads a whole body. If there is no memory for the body, that counts as a rejection too. */
+  async receive<T>(protocol: WriteProtocol, read: () => Promise<T>): Promise<T> {
+    this.check(protocol);
+    try {
+      return await read();
+    } catch (error) {
+      if (hasCode(error, "OVERLOADED")) this.#options.onShed(protocol, "rejected", true);
+      throw error;
+    }
   }
 
   /**

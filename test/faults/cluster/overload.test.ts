@@ -150,8 +150,11 @@ async function shedWrites(): Promise<number> {
   return text.matchAll(/^ringtide_shed_writes_total\S* (\d+)/gm).reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-/** Checks that the node acknowledges writes and answers probes during the load, and that it recovers. */
-async function expectProgress(senders: number, open: () => Promise<Attempt>): Promise<void> {
+/**
+ * Checks that the node acknowledges writes and answers probes during the load, and that it recovers. Returns the number
+ * of responses with `Retry-After`.
+ */
+async function expectProgress(senders: number, open: () => Promise<Attempt>): Promise<number> {
   const first = await open();
   const untilWritten = (): Promise<unknown> =>
     eventually("a write succeeds", async () => (await first(LOAD_MS)) === undefined);
@@ -161,9 +164,11 @@ async function expectProgress(senders: number, open: () => Promise<Attempt>): Pr
   const leftMs = (): number => Math.max(0, endMs - performance.now());
   /** The seconds of the load's second half in which a write was acknowledged. */
   const goodSeconds = new Set<number>();
+  let rejections = 0;
   const sendBacklog = async (attempt: Attempt): Promise<void> => {
     while (leftMs() > 0) {
       const delayMs = await attempt(leftMs());
+      if (delayMs !== undefined && delayMs >= 1000) rejections++;
       if (delayMs !== undefined) await letTimePass(Math.min(delayMs, leftMs() + 1));
       else if (leftMs() > 0 && leftMs() < LOAD_MS / 2) goodSeconds.add(Math.floor(leftMs() / 1000));
     }
@@ -182,6 +187,7 @@ async function expectProgress(senders: number, open: () => Promise<Attempt>): Pr
   );
   if (checksSpeed) expect(probeMs).toBeLessThan(1000);
   await untilWritten();
+  return rejections;
 }
 
 it.each([
@@ -192,8 +198,8 @@ it.each([
   ["the client library", 300, librarySender],
   ["IoTDB's RPC", 600, iotdbSender],
 ])("keeps acknowledging %s from %d senders that time out and retry", async (_, senders, open) => {
-  await expectProgress(senders, open);
-  expect(await shedWrites()).toBeGreaterThan(0);
+  const rejections = await expectProgress(senders, open);
+  expect(await shedWrites()).toBeGreaterThanOrEqual(Math.max(1, rejections));
   const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(state.nodes[0]?.rpc ?? "").port}`, "doctor"]);
   expect(out).toContain("overloaded: node 1 received more writes");
 });
@@ -202,9 +208,9 @@ it.each([
 it.each([
   ["MQTT", 600, mqttSender],
   ["sync", 600, syncSender],
-])("keeps acknowledging %s from %d senders that time out and reconnect", (_, senders, open) =>
-  expectProgress(senders, open),
-);
+])("keeps acknowledging %s from %d senders that time out and reconnect", async (_, senders, open) => {
+  await expectProgress(senders, open);
+});
 
 it("serves a bulk loader without rejections while slow senders are in the middle of their bodies", async () => {
   const path = "/write?db=db&precision=ms";
