@@ -35,5 +35,6 @@ function isSame(cell: string, shown: string): boolean {
   if (cell === shown) return true;
   if (/^\d{4}-\d\d-\d\dT/.test(shown)) return cell === String(Date.parse(`${shown}+08:00`));
   const [a, b] = [Number(cell), Number(shown)];
-  return cell !== "" && shown !== "" && Math.abs(a - b) <= 1e-6 * Math.max(Math.abs(a), Math.abs(b));
+  if (cell === "" || shown === "" || !Number.isFinite(a - b)) return false;
+  return Math.abs(a - b) <= 1e-6 * Math.max(Math.abs(a), Math.abs(b));
 }

@@ -145,7 +145,8 @@ function isSameRow(a: ResultRow | undefined, b: ResultRow | undefined): boolean 
 /** Sums may differ in their last digits, because the values are added in another order. */
 function isSame(a: Value | null, b: Value | null | undefined): boolean {
   if (typeof a !== "number" || typeof b !== "number" || Object.is(a, b)) return a === b || Object.is(a, b);
-  return Math.abs(a - b) <= 1e-9 * Math.max(1, Math.abs(a), Math.abs(b));
+  // An infinite tolerance would accept every value.
+  return Number.isFinite(a - b) && Math.abs(a - b) <= 1e-9 * Math.max(1, Math.abs(a), Math.abs(b));
 }
 
 function textOfRow(row: ResultRow | undefined): string {
