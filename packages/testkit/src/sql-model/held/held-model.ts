@@ -23,7 +23,7 @@ interface Moment {
 
 interface Weighted {
   readonly value: number;
-  readonly seconds: number;
+  readonly ticks: number;
 }
 
 export function cellOf(value: Value | null): Cell {
@@ -115,9 +115,9 @@ export class HeldModel {
       return divisor > 0 ? sum(steps) / divisor : null;
     }
     if (intervals.length === 0) return null;
-    const duration = sum(intervals.map(({ seconds }) => seconds));
+    const duration = this.#area(intervals.map(({ ticks }) => ({ value: 1, ticks })));
     if (item.aggregate === "duration") return duration;
-    const area = sum(intervals.map(({ value, seconds }) => value * seconds));
+    const area = this.#area(intervals);
     return item.aggregate === "duration_if" ? area : area / duration;
   }
 
@@ -126,8 +126,7 @@ export class HeldModel {
       item.aggregate === "integral" ||
       (item.aggregate === "max_value" && item.term.uses.every(({ hasLocf }) => hasLocf));
     const intervals = isOverTime ? machines.flatMap((machine) => this.#intervals(machine, item, window)) : [];
-    if (item.aggregate === "integral")
-      return intervals.length === 0 ? null : sum(intervals.map(({ value, seconds }) => value * seconds));
+    if (item.aggregate === "integral") return intervals.length === 0 ? null : this.#area(intervals);
     // Over time, a value has expired at its maximum age. In a row, it is still valid then.
     const uses = item.term.uses.map((use) => (isOverTime && use.maxAge ? { ...use, maxAge: use.maxAge - 1n } : use));
     const ofRows = { ...item, term: { ...item.term, uses } };
@@ -174,6 +173,11 @@ export class HeldModel {
     return intersection(intersection(window, this.#query.range), { from: ALL_TIME.from, to: this.#plant.now });
   }
 
+  /** Divides last, because the rounding of seconds would dominate a sum whose large terms cancel. */
+  #area(intervals: readonly Weighted[]): number {
+    return sum(intervals.map(({ value, ticks }) => value * ticks)) / Number(TICKS_PER_SECOND[this.#plant.precision]);
+  }
+
   #seconds({ from, to }: Span): number {
     return Math.max(0, Number(to - from)) / Number(TICKS_PER_SECOND[this.#plant.precision]);
   }
@@ -188,7 +192,7 @@ export class HeldModel {
       const moment = { time, isInterval: true };
       const value = term.evaluate(term.uses.map((use) => this.#read(machine, use, moment, true, maxAge)));
       if (value === null || !this.#passes(machine, moment)) return [];
-      return [{ value: Number(value), seconds: this.#seconds({ from: time, to: starts[at + 1] ?? to }) }];
+      return [{ value: Number(value), ticks: Math.max(0, Number((starts[at + 1] ?? to) - time)) }];
     });
   }
 
