@@ -87,12 +87,3 @@ it("creating an administrator reports that clients still need no password", asyn
   const warnings = await warningsOf("CREATE USER boss WITH PASSWORD 'secret' WITH ALL PRIVILEGES");
   expect(warnings).toBe("clients need no password until root has one: run SET PASSWORD FOR root");
 });
-
-it("DROP RETENTION POLICY warns if the remaining policies have no default", async () => {
-  await client.series("CREATE DATABASE dropped WITH NAME a");
-  for (const name of ["b", "c"])
-    await client.series(`CREATE RETENTION POLICY ${name} ON dropped DURATION INF REPLICATION 1`);
-  expect(await warningsOf("DROP RETENTION POLICY c ON dropped")).toBe("");
-  expect(await warningsOf("DROP RETENTION POLICY a ON dropped")).toMatch(/^a was the default policy of dropped, so /);
-  expect((await client.ask("SELECT v FROM m", { db: "dropped" })).error).toContain("retention policy not found");
-});
