@@ -97,6 +97,29 @@ describe("an alert rule", () => {
     expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot"]);
   });
 
+  it("repeats no episode after a boot with clocks a month behind and their correction", async () => {
+    const at = await alerting();
+    const node = at.cluster.node(0);
+    await at.sql(hot().replace("OVER 4s EVERY 2s", "OVER 1m EVERY 30s"));
+    for (const value of [95, 20, 95]) {
+      await at.measure(value);
+      // The value leaves the window, and the progress is saved.
+      await at.cluster.run(120_000);
+    }
+    node.kill();
+    node.machine.jumpWall(-30 * 86_400_000);
+    await at.cluster.form();
+    await at.cluster.run(60_000);
+    await at.measure(20);
+    await at.cluster.run(60_000);
+    node.machine.jumpWall(30 * 86_400_000);
+    await at.cluster.run(180_000);
+    expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot", "resolved hot"]);
+    await at.measure(95);
+    await at.cluster.run(60_000);
+    expect(at.received().slice(4)).toEqual(["firing hot"]);
+  });
+
   it("keeps the first and the current episode for a failing receiver, and counts the others", async () => {
     const at = await alerting();
     at.hook.status = 503;

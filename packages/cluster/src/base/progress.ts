@@ -89,7 +89,10 @@ const PROGRESS = fields({
   firstDoubtful: ifValid(TICKS),
   /** The shortest TTL of the sources at the last run, if they had one. Requires cluster version 6. */
   sourceTtlMs: ifValid(COUNT),
-  /** Earlier windows are not recomputed, because their source rows had once expired. Requires cluster version 6. */
+  /**
+   * Earlier windows are not recomputed, because their source rows had once expired, or because an alert rule had
+   * evaluated them before the clocks fell behind. Requires cluster version 6.
+   */
   finalBefore: ifValid(TICKS),
   /** For an alert rule: in runs before this time, no instance fires because it is silent. */
   silentFrom: ifValid(TICKS),

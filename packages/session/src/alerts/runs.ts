@@ -166,7 +166,10 @@ export class RuleRuns implements Job {
   #skipOldRuns(rule: Rule, next: bigint, latest: bigint): bigint {
     if (next >= latest) return next;
     const now = this.#options.cluster.time.nowTicks();
-    const oldest = rule.isOnlySilence ? latest : earlier(latest, this.#oldestRun(rule, now));
+    let oldest = rule.isOnlySilence ? latest : earlier(latest, this.#oldestRun(rule, now));
+    // Clocks that were far behind have been corrected, and the runs before `finalBefore` were made before they went wrong.
+    const { finalBefore = oldest } = this.#assignment;
+    if (next < oldest && finalBefore <= latest) oldest = later(oldest, finalBefore);
     this.#assignment.skipTo(oldest, this.schedule);
     return later(next, oldest);
   }

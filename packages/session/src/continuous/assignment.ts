@@ -46,7 +46,7 @@ export class Assignment {
   lookBackLimit: bigint | undefined;
   /** The first run that began while the clocks were ahead of the trusted time. It may have been too early. */
   firstDoubtful: bigint | undefined;
-  /** Earlier windows are not recomputed, because their source rows had once expired. */
+  /** Earlier windows are not recomputed: their source rows had once expired, or a rule has already evaluated them. */
   finalBefore: bigint | undefined;
   readonly #cluster: Pick<ClusterApi, "progressNotes" | "metaState">;
   #progress: ContinuousProgress;

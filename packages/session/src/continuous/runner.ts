@@ -1,6 +1,6 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
 import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
-import { earlier } from "@ringtide/query";
+import { earlier, later } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import { Assignment } from "./assignment.ts";
 import type { RunTimes } from "./schedule.ts";
@@ -151,7 +151,10 @@ export class Runner {
     // If the wrong clocks were trusted, source rows have expired by them.
     if (firstDoubtful === undefined && sourceTtlMs !== undefined)
       assignment.markFinalBefore(next - ticksOf(sourceTtlMs, precision));
+    const reached = later(next, assignment.finalBefore ?? next);
     assignment.goBackTo(border);
+    // If the clocks are wrong now, the rule must not repeat its last hour when they are corrected.
+    if (assignment.kind === "alert" && doubt !== undefined && doubt.aheadMs < 0) assignment.markFinalBefore(reached);
   }
 
   #createJob(assignment: Assignment, kind: JobKind): void {
