@@ -44,6 +44,8 @@ it("the documentation names only npm scripts and programs that exist", () => {
 
 it("npm pack finds every tsconfig file in Docker's build context", () => {
   // The bundler follows all references of tsconfig.json, and fails if one is missing.
-  const included = globSync("tsconfig*.json", { cwd: ROOT }).map((name) => `!${name}`);
+  const included = globSync(["tsconfig*.json", "packages/*/test/tsconfig.json"], { cwd: ROOT }).map(
+    (name) => `!${name}`,
+  );
   expect(read(".dockerignore").split("\n")).toEqual(expect.arrayContaining(included));
 });
