@@ -116,7 +116,10 @@ function onlyBlockOf(read: DeviceRead, cluster: EraSources): Source | undefined 
   if (block === undefined || others.length > 0 || cluster.sources.length === 1) return undefined;
   const isWhole = block.first >= cluster.from && block.last <= cluster.to;
   const isUntouched = deletionsOf(block, read.device.deletions).length === 0;
-  return isWhole && isUntouched && fitsOneStep(read, cluster) && block.statistics(0) !== undefined ? block : undefined;
+  const hasStatistics = block.parts === undefined && block.statistics(0) !== undefined;
+  // The block's values are not decoded, so its size does not matter.
+  const late = { ...cluster, sources: cluster.sources.filter((source) => source !== block) };
+  return isWhole && isUntouched && hasStatistics && fitsOneStep(read, late) ? block : undefined;
 }
 
 /**
