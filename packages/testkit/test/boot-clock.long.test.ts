@@ -307,9 +307,12 @@ describe("clocks that were a year ahead", () => {
     expect(untilMs()).toBeUndefined();
   });
 
-  it("leave no node on probation for a year", () => {
+  it.each([
+    [YEAR_MS, DAY_MS],
+    [300_000, 4000],
+  ])("by %i ms do not extend a probation of %i ms", (errorMs, lengthMs) => {
     const addresses = { host: "a", metaPort: 1, dataPort: 2, clientPort: 3 };
-    const node = { id: 1, uuid: "a", addresses, probation: { returns: 2, untilMs: YEAR_MS + DAY_MS } };
-    expect([isOnProbation(node, YEAR_MS), isOnProbation(node, 0)]).toEqual([true, false]);
+    const node = { id: 1, uuid: "a", addresses, probation: { returns: 2, untilMs: errorMs + lengthMs } };
+    expect([errorMs, 0].map((nowMs) => isOnProbation(node, nowMs, lengthMs / 2))).toEqual([true, false]);
   });
 });

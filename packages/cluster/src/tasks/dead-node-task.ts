@@ -1,5 +1,5 @@
 import { type NodeId, supports } from "@ringtide/common";
-import { MAX_MAINTENANCE_DAYS, MAX_PROBATION_MS, type NodeRecord, type Probation } from "../base/members.ts";
+import { MAX_MAINTENANCE_DAYS, type NodeRecord, type Probation, probationMs } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Absences } from "../health/absences.ts";
@@ -105,9 +105,7 @@ export function replacementObstacle(node: NodeRecord, state: MetaState, absences
   return node.isDead || absences.isAbsent(node.id) ? undefined : "no majority of the nodes reports it as silent";
 }
 
-/** The probation doubles with each return, so it soon outlasts the uptime of a node that keeps failing. */
 function nextProbation(previous: Probation | undefined, nowMs: number, deadNodeAfterMs: number): Probation {
-  if (previous === undefined || nowMs - previous.untilMs > FORGET_RETURNS_MS) return { returns: 1, untilMs: nowMs };
-  const factor = Math.min(2 ** previous.returns, MAX_PROBATION_MS);
-  return { returns: previous.returns + 1, untilMs: nowMs + Math.min(deadNodeAfterMs * factor, MAX_PROBATION_MS) };
+  const returns = previous === undefined || nowMs - previous.untilMs > FORGET_RETURNS_MS ? 1 : previous.returns + 1;
+  return { returns, untilMs: nowMs + probationMs(returns, deadNodeAfterMs) };
 }

@@ -59,7 +59,7 @@ function taskOf(
         nodes.map((id) => [id, { diskLevel: diskLevel(id), replicas: replicas(id) } as unknown as NodeStatus]),
       );
     },
-    absences: { isSilent: (node) => !nodes.includes(node), areTooManySilent: false },
+    absences: { isSilent: (node) => !nodes.includes(node), areTooManySilent: false, isOnProbation: () => false },
     diskLevelOf: diskLevel,
     time: { nowMs: 0 },
     minGroupsPerNode,
