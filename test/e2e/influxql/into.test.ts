@@ -152,6 +152,18 @@ it("a run keeps the result of a partly expired window, and does not create a dro
   await client.series("DROP CONTINUOUS QUERY q ON short");
 });
 
+it("a continuous query reports rows that overwrite each other", async () => {
+  const client = await database("overwriting");
+  const time = Date.now() - HOUR_MS;
+  await client.write([`m,h=a v=1 ${time}`, `m,h=b v=2 ${time}`]);
+  await client.series(`CREATE CONTINUOUS QUERY q ON overwriting RESAMPLE EVERY 1s FOR 3h BEGIN
+    SELECT top(v, 2) INTO y.m FROM m GROUP BY time(1h) END`);
+  await expect
+    .poll(async () => (await sql("SHOW CONTINUOUS QUERIES"))[0]?.["last error"], { timeout: 30_000 })
+    .toMatch(/1 point since .* replaced the values of another with the same series and time/);
+  await client.series("DROP CONTINUOUS QUERY q ON overwriting");
+});
+
 it("INTO and continuous queries have the privileges of their user", async () => {
   const root = await database("own");
   const ann = new InfluxClient(cluster, "own", basic("ann", "correct-horse-42"));

@@ -1,5 +1,5 @@
 import type { ExpiredRows } from "@ringtide/cluster";
-import { assert, type RingtideError, ticksOf } from "@ringtide/common";
+import { assert, counted, type RingtideError, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { formatTimestamp, setIntoOf } from "@ringtide/sql";
 import { needsToCopy, needsToQuery } from "../access/needs.ts";
@@ -42,6 +42,7 @@ export async function computeTranslatedRun(
   const writing = { numbers: assignment.numbers, onTargets: undefined, isContinuous: true };
   const output = { points: 0, targets: 0 };
   const skipped: string[] = [];
+  let overwritten = 0;
   let expired: ExpiredRows | undefined;
   let roundingNote: string | undefined;
   let failure: RingtideError | undefined;
@@ -55,6 +56,7 @@ export async function computeTranslatedRun(
       const outcome = await into.run(session, statement, request, border, writing);
       output.points += outcome.points;
       output.targets += outcome.targetCount;
+      overwritten += outcome.lines?.mergedCount ?? 0;
       expired = addExpired(expired, outcome.expired);
       roundingNote ??= outcome.roundingNote;
       skipped.push(...outcome.skippedSources, ...outcome.skippedTargets);
@@ -73,6 +75,8 @@ export async function computeTranslatedRun(
   const warnings = [
     ...skipped,
     roundingNote ?? false,
+    overwritten > 0 &&
+      `${counted(overwritten, "point")} since ${since} replaced the values of another with the same series and time: add GROUP BY * to keep the tags`,
     isEarly && earlyRunNote(since),
     isPartlyExpired &&
       `the window at ${since} was computed after its start had expired: give the source a longer duration`,
