@@ -26,6 +26,8 @@ export interface QueryAnswer {
   readonly results: readonly Result[];
   /** The error of the request, or of the statement that failed. */
   readonly error: string | undefined;
+  /** The header Ringtide-Notes, or the empty string. */
+  readonly notes: string;
 }
 
 type Strings = Readonly<Record<string, string>>;
@@ -55,11 +57,13 @@ export class InfluxClient {
   async ask(q: string, parameters: Strings = {}): Promise<QueryAnswer> {
     const form = new URLSearchParams({ db: this.database, epoch: "ms", q, ...parameters });
     const headers = { "content-type": "application/x-www-form-urlencoded", ...this.#headers };
-    const { status, text } = await send(`${this.url}/query`, String(form), headers);
+    const response = await send(`${this.url}/query`, String(form), headers);
+    const { status, text } = response;
     const lines = parameters["chunked"] === "true" ? text.split("\n").filter(Boolean) : [text];
     const objects = lines.map((line): { results?: Result[]; error?: string } => JSON.parse(line));
     const results = objects.flatMap((object) => object.results ?? []);
-    return { status, text, results, error: objects[0]?.error ?? results.find(({ error }) => error)?.error };
+    const error = objects[0]?.error ?? results.find(({ error }) => error)?.error;
+    return { status, text, results, error, notes: response.headers.get("ringtide-notes") ?? "" };
   }
 
   /** Returns the series of one statement. Throws if it fails. */

@@ -1,4 +1,4 @@
-/** Statements that InfluxDB also accepts, but that may not do what they seem to, get a warning in `messages`. */
+/** Statements that InfluxDB also accepts, but that may not do what they seem to, get a warning or a note. */
 
 import { beforeAll, expect, it } from "vitest";
 import { sharedCluster } from "../../support/shared-cluster.ts";
@@ -10,6 +10,14 @@ async function warningsOf(statement: string, parameters: Readonly<Record<string,
   const { results, error } = await client.ask(statement, parameters);
   expect(error).toBeUndefined();
   return results.flatMap(({ messages = [] }) => messages.map(({ text }) => text)).join("\n");
+}
+
+/** Scripts may compare the whole body of such a response, so it must stay as InfluxDB sends it. */
+async function notesOf(statement: string): Promise<string> {
+  const { results, error, notes } = await client.ask(statement);
+  expect(error).toBeUndefined();
+  expect(results.flatMap(({ messages = [] }) => messages)).toEqual([]);
+  return notes;
 }
 
 beforeAll(async () => {
@@ -43,8 +51,8 @@ it.each(["big", "max(big)", "big - big", "spread(big)", "sum(small)", "sum(f)", 
 );
 
 it("INTO reports the rows that overwrite each other", async () => {
-  expect(await warningsOf("SELECT small INTO merged FROM m")).toMatch(/^1 of 2 points .* GROUP BY \* keeps the tags$/);
-  expect(await warningsOf("SELECT small INTO copied FROM m GROUP BY *")).toBe("");
+  expect(await notesOf("SELECT small INTO merged FROM m")).toMatch(/1 of 2 points .* GROUP BY \* keeps the tags/);
+  expect(await notesOf("SELECT small INTO copied FROM m GROUP BY *")).toBe("");
 });
 
 it.each([
@@ -73,10 +81,10 @@ it.each([
 });
 
 it("GRANT reports that it has exchanged READ and WRITE, but not that it has narrowed ALL", async () => {
-  const grant = (privilege: string) => warningsOf(`GRANT ${privilege} ON warned TO jo`);
-  expect(await warningsOf("CREATE USER jo WITH PASSWORD 'secret'")).toBe("");
+  const grant = (privilege: string) => notesOf(`GRANT ${privilege} ON warned TO jo`);
+  await client.series("CREATE USER jo WITH PASSWORD 'secret'");
   expect(await grant("READ")).toBe("");
-  expect(await grant("WRITE")).toBe(
+  expect(await grant("WRITE")).toContain(
     "WRITE has replaced the privileges of user jo on warned: GRANT ALL allows both reading and writing",
   );
   expect(await grant("READ")).toContain("READ has replaced");
@@ -84,6 +92,15 @@ it("GRANT reports that it has exchanged READ and WRITE, but not that it has narr
 });
 
 it("creating an administrator reports that clients still need no password", async () => {
-  const warnings = await warningsOf("CREATE USER boss WITH PASSWORD 'secret' WITH ALL PRIVILEGES");
-  expect(warnings).toBe("clients need no password until root has one: run SET PASSWORD FOR root");
+  const notes = await notesOf("CREATE USER boss WITH PASSWORD 'secret' WITH ALL PRIVILEGES");
+  expect(notes).toContain("clients need no password until root has one: run SET PASSWORD FOR root");
+});
+
+it("DROP RETENTION POLICY reports that the remaining policies have no default", async () => {
+  await client.series("CREATE DATABASE dropped WITH NAME a");
+  for (const name of ["b", "c"])
+    await client.series(`CREATE RETENTION POLICY ${name} ON dropped DURATION INF REPLICATION 1`);
+  expect(await notesOf("DROP RETENTION POLICY c ON dropped")).not.toContain("default policy");
+  expect(await notesOf("DROP RETENTION POLICY a ON dropped")).toContain("a was the default policy of dropped, so ");
+  expect((await client.ask("SELECT v FROM m", { db: "dropped" })).error).toContain("retention policy not found");
 });

@@ -68,11 +68,7 @@ export async function createUser(statement: StatementOf<"createUser">, context: 
     const grant = { kind: "grantPrivileges", grantee: "user", name: user, privileges: PRIVILEGES, paths: [] } as const;
     await context.perform(grant, `GRANT ALL PRIVILEGES TO ${JSON.stringify(user)}`);
   }
-  if (!access.isOpen) return;
-  const reminder = "clients need no password until root has one: run SET PASSWORD FOR root";
-  context.note(reminder);
-  // In InfluxDB, this is a step of enabling authentication. The `influx` shell shows warnings, but no headers.
-  if (isAdmin) context.warn(reminder);
+  if (access.isOpen) context.note("clients need no password until root has one: run SET PASSWORD FOR root");
 }
 
 /** Uses a login, so that guesses are delayed and audited. */
@@ -156,7 +152,7 @@ export async function changeGrant(
     await change("grantPrivileges", named);
     // Narrowing ALL is deliberate. GRANT READ followed by GRANT WRITE usually means both.
     if (replaced.length > 0 && !named.some((one) => held.includes(one)))
-      context.warn(
+      context.note(
         `${privilege} has replaced the privileges of user ${user} on ${database}: GRANT ALL allows both reading and writing`,
       );
   }

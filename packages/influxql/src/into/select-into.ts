@@ -30,12 +30,10 @@ export async function* selectInto(statement: SelectInto, context: StatementConte
   }
   if (expired > 0)
     throw new RingtideError("SQL_SEMANTIC", `partial write: points beyond retention policy dropped=${expired}`);
-  if (merged > 0) {
-    const loss = `${merged} of ${written} points have the series and time of an earlier one, and replaced its values: GROUP BY * keeps the tags`;
-    // Scripts may read the header, but the `influx` shell and Grafana show only warnings.
-    context.note(loss);
-    context.warn(loss);
-  }
+  if (merged > 0)
+    context.note(
+      `${merged} of ${written} points have the series and time of an earlier one, and replaced its values: GROUP BY * keeps the tags`,
+    );
   const times = { base: 0n, offsets: new Float64Array(1) };
   const columns = [columnFromValues(DataType.INT64, [BigInt(written)])];
   yield { name: "result", columns: ["time", "written"], types: ["INT64"], batches: [{ rows: 1, times, columns }] };

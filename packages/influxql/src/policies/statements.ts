@@ -62,8 +62,12 @@ export async function dropPolicy(statement: StatementOf<"dropPolicy">, context: 
   await withDatabase(database, context, async (found) => {
     const paths = found?.policies.find(({ name }) => name === policy)?.storageGroups.map((text) => ({ text, place }));
     try {
-      if (paths !== undefined)
-        await context.perform({ kind: "deleteStorageGroup", paths, owner: { database, policy } });
+      if (found === undefined || paths === undefined) return true;
+      await context.perform({ kind: "deleteStorageGroup", paths, owner: { database, policy } });
+      if (found.defaultPolicy === policy && found.policies.length > 1)
+        context.note(
+          `${policy} was the default policy of ${database}, so queries without a policy fail, and a write without one recreates it. Choose another with ALTER RETENTION POLICY ... DEFAULT`,
+        );
       return true;
     } catch (error) {
       if (hasCode(error, "STORAGE_GROUP_NOT_FOUND")) return false;
