@@ -1,3 +1,4 @@
+import { RingtideError } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { describe, expect, it } from "vitest";
 import { ProtocolCounters } from "../src/endpoints/protocol-counters.ts";
@@ -44,6 +45,21 @@ it("reports overload only for writes that were shed because of it", () => {
   expect(problems()).toEqual([]);
   one.shed("iotdb", "abandoned", true);
   expect(problems()).toEqual(["overloaded"]);
+});
+
+it("notes recent rejections of IoTDB clients that may have lost data, and keeps the exit code", () => {
+  const { time, one, facts } = twoNodes();
+  const evidence = () => facts({ 1: { node: { clientPorts: one.status } } });
+  one.ofPort("iotdb").refused(new RingtideError("SQL_SYNTAX", "a typing error"));
+  one.ofPort("client").refused(new RingtideError("TYPE_MISMATCH", "the library throws this"));
+  expect(protocolRemarks(evidence())).toEqual([]);
+  one.ofPort("iotdb").refused(new RingtideError("TYPE_MISMATCH", "root.a.d.s is INT64"));
+  expect(protocolRemarks(evidence())).toMatchObject([
+    { remark: "iotdb-refused", text: expect.stringMatching(/^node 1 .* TYPE_MISMATCH .*: root.a.d.s is INT64$/) },
+  ]);
+  expect(problemsOf(evidence())).toEqual([]);
+  time.nowMs = 10 * 60_000;
+  expect(protocolRemarks(evidence())).toEqual([]);
 });
 
 it("adds up the nodes that respond, and keeps the most recent example of each reason", () => {

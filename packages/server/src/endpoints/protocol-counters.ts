@@ -16,7 +16,7 @@ const MAX_TOPICS = 20;
 const BEFORE_PASSWORD =
   /\b(?:create|alter)\s+user\s+\S+\s+(?:set\s+password\s+)?|(?:password|passwd|pwd|secret|token)\\?["']?\s*[=:]\s*|\bpassword\s+(?=\\?["'])|[?&]p=|\bauthorization:\s*/i;
 
-/** The ports that serve one protocol each. Only the console shows their counters. */
+/** The ports that serve one protocol each. `nodetool protocols` omits their counters. */
 type ClientPort = "client" | "iotdb";
 
 export function isClientPort(name: string): name is ClientPort {

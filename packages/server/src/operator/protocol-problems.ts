@@ -1,4 +1,4 @@
-import { durationText, ENDPOINTS } from "@ringtide/common";
+import { durationText, ENDPOINTS, type ErrorCode } from "@ringtide/common";
 import type { AdvisedEvents, Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -11,6 +11,15 @@ const OVERLOADED_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** Nobody reads the errors that these senders get, and they drop what is rejected. */
 const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mqtt: "MQTT" };
+/** The errors with which inserts lose data. The counters of the IoTDB port also include failed queries. */
+const INSERT_ERRORS: ReadonlySet<string> = new Set<ErrorCode>([
+  "TYPE_MISMATCH",
+  "PATH_INVALID",
+  "NO_PERMISSION",
+  "SERIES_LIMIT",
+  "TABLET_TOO_LARGE",
+  "TIME_OUT_OF_RANGE",
+]);
 
 /** Finds HTTP and MQTT ports that are closed although they are configured, and senders that lose data. */
 export function protocolProblems(evidence: Evidence): readonly Problem[] {
@@ -26,12 +35,26 @@ export function protocolProblems(evidence: Evidence): readonly Problem[] {
 export function protocolRemarks(evidence: Evidence): readonly Remark[] {
   return [
     ...rejectedWrites(evidence, true).map(({ text, advice }) => ({ remark: "sender-refused", text, advice })),
+    ...rejectedIotdbCalls(evidence),
     ...overloadedNodes(evidence, OVERLOADED_MS, DAY_MS).map(({ text, advice }) => ({
       remark: "was-overloaded",
       text,
       advice,
     })),
   ];
+}
+
+/** Telegraf's `iotdb` output drops rejected values without a message. A person's query may have failed too, so it is a note. */
+function rejectedIotdbCalls(evidence: Evidence): readonly Remark[] {
+  const { protocols } = protocolsReport(evidence, { withClientPorts: true });
+  const refused = protocols.find(({ protocol }) => protocol === "iotdb")?.refused ?? [];
+  return refused
+    .filter(({ reason, agoMs }) => agoMs < RECENT_MS && INSERT_ERRORS.has(reason))
+    .map(({ reason, agoMs, node, example, advice }) => ({
+      remark: "iotdb-refused",
+      text: `node ${node} rejected a request of an IoTDB client with ${reason} ${durationText(agoMs)} ago: ${example}`,
+      advice,
+    }));
 }
 
 /** Finds the nodes whose last shed write has an age in the given range. */
