@@ -332,6 +332,11 @@ export class PathPattern {
     return end < 0 ? this.nodes : this.nodes.slice(0, end);
   }
 
+  /** `exactPrefix` as a path, or `root` if it is empty. Every match is at or below it. */
+  get prefixPath(): string {
+    return this.exactPrefix.join(".") || "root";
+  }
+
   /** True when everything below `exactPrefix` matches. */
   get takesAllBelow(): boolean {
     const { nodes, exactPrefix } = this;

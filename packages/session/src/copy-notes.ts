@@ -3,8 +3,6 @@
 import type { ClusterApi } from "@ringtide/cluster";
 import { isPrefixPath, listed, PathPattern, ttlsFor, ttlText } from "@ringtide/common";
 
-const topOf = ({ exactPrefix }: PathPattern): string => exactPrefix.join(".");
-
 type ExportTask = ClusterApi["metaState"]["exports"]["tasks"][number];
 
 interface Overlap {
@@ -17,8 +15,8 @@ interface Overlap {
 function exportsOf({ metaState }: ClusterApi, patterns: readonly PathPattern[]): Overlap[] {
   const { tasks, deleted } = metaState.exports;
   return [...tasks, ...deleted].flatMap((task) => {
-    const exported = topOf(new PathPattern(task.path));
-    return patterns.map(topOf).flatMap((top) => {
+    const exported = new PathPattern(task.path).prefixPath;
+    return patterns.flatMap(({ prefixPath: top }) => {
       if (isPrefixPath(exported, top)) return { task, top };
       return isPrefixPath(top, exported) ? { task, top: exported } : [];
     });

@@ -213,7 +213,7 @@ function mayWant({ path, from }: ExportTask, { devices, to }: ExpiredDevices): b
 
 /** Returns a test for whether an exported pattern may match series at or below a path. */
 export function overlapWith(pattern: string): (path: string) => boolean {
-  const prefix = new PathPattern(pattern).exactPrefix.join(".") || "root";
+  const prefix = new PathPattern(pattern).prefixPath;
   return (path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix);
 }
 

@@ -31,7 +31,7 @@ export function prefixesOf(command: Command): readonly string[] {
   const paths =
     command.kind === "import"
       ? command.items.flatMap(({ kind, device }) => (kind === "deletion" ? [device] : []))
-      : patternsOf(command).map(({ exactPrefix }) => exactPrefix.join(".") || "root");
+      : patternsOf(command).map(({ prefixPath }) => prefixPath);
   return paths.length > MAX_PREFIXES ? ["root"] : paths;
 }
 

@@ -42,10 +42,8 @@ export class SchemaChanges {
 
   /** Returns the last pending deletion that may affect any series of these devices. */
   deletionNear(devices: readonly string[], applied: number): LogPlace | undefined {
-    const isNear = ({ exactPrefix }: PathPattern) => {
-      const prefix = exactPrefix.join(".") || "root";
-      return devices.some((device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix));
-    };
+    const isNear = ({ prefixPath }: PathPattern) =>
+      devices.some((device) => isPrefixPath(prefixPath, device) || isPrefixPath(device, prefixPath));
     return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isNear))?.place;
   }
 

@@ -24,9 +24,7 @@ export function awaitingArchives(
   const archives = activeArchives(state.exports);
   if (archives.length === 0 || keepMs === 0) return undefined;
   const isDeleted = overlapTest(prefixesOfTarget(target));
-  const feeds = archives
-    .filter(({ path }) => isDeleted(new PathPattern(path).exactPrefix.join(".") || "root"))
-    .map(({ feed }) => feed);
+  const feeds = archives.filter(({ path }) => isDeleted(new PathPattern(path).prefixPath)).map(({ feed }) => feed);
   const ttls = [...state.ttls, ...(target.kind === "database" ? target.ttls : [])].filter(({ path }) =>
     isDeleted(ttlTopOf(path)),
   );

@@ -12,7 +12,7 @@ export interface Selection {
 
 /** Chooses the rows of some series and times, with the series, and what was deleted of them. */
 export function selectionOf(pattern: PathPattern, range: TimeRange, encoderVersion: number): Selection {
-  const prefix = pattern.exactPrefix.join(".") || "root";
+  const prefix = pattern.prefixPath;
   const matches = (device: string, name: string) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`));
   return {
     takes: (device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix),

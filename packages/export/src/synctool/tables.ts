@@ -101,7 +101,7 @@ export class Tables {
 
   /** Opens the tables. Call it before requesting ranges, with all storage groups of the cluster. */
   async read(storageGroups: readonly string[]): Promise<void> {
-    const prefix = new PathPattern(this.#options.task.path).exactPrefix.join(".") || "root";
+    const prefix = new PathPattern(this.#options.task.path).prefixPath;
     const near = storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
     const names = near.flatMap((name) => [name, seriesTableOf(name)]);
     const added = near.filter((name) => !this.#names.has(name));

@@ -102,7 +102,7 @@ function columnOf(texts: readonly (string | undefined)[]): Column {
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const pattern = patternIn(context.fragment, context.fragment.patterns[0] ?? "root");
   const level = pattern.nodes.length;
-  const runs = foundRuns(context, [pattern.exactPrefix.join(".") || "root"], { level, skipsDevices: true });
+  const runs = foundRuns(context, [pattern.prefixPath], { level, skipsDevices: true });
   const isParent = (nodes: readonly string[]) => pattern.nodes.every((_, at) => pattern.matchesNode(at, nodes[at]));
   for await (const { names } of countsByNode(context, runs, nodeAtLevel(level, isParent)))
     yield* encodeRows(0, { rows: names.length, times: undefined, columns: [textColumn(names)] });

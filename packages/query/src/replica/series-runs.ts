@@ -79,7 +79,7 @@ function* candidatesOf({ reader }: ReplicaContext, pattern: PathPattern, walk: W
   const isOneLevel = hasFixedDepth && exactPrefix.length >= nodes.length - 1 && nodes.at(-1) !== "**";
   if ((isExact || isOneLevel) && nodes.length > 1) yield nodes.slice(0, -1).join(".");
   if (isOneLevel) return;
-  const below = new PathPattern(exactPrefix.join(".") || "root");
+  const below = new PathPattern(pattern.prefixPath);
   yield* reader.schema.matchDevices(below, walk.skipsDevices === true ? walk.level : undefined);
 }
 

@@ -73,7 +73,7 @@ export class VisibleSchema implements SchemaView {
   }
 
   *match(pattern: PathPattern, options: { readonly prefix: boolean }): Generator<Series> {
-    const above = pattern.exactPrefix.join(".") || "root";
+    const above = pattern.prefixPath;
     if (this.#has(above)) {
       yield* this.#schema.match(pattern, options);
       return;
@@ -92,7 +92,7 @@ export class VisibleSchema implements SchemaView {
   }
 
   *matchDevices(pattern: PathPattern, onePerNodeAt?: number): Generator<string> {
-    const above = pattern.exactPrefix.join(".") || "root";
+    const above = pattern.prefixPath;
     if (this.#has(above)) {
       yield* this.#schema.matchDevices(pattern, onePerNodeAt);
       return;

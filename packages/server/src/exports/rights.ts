@@ -9,7 +9,7 @@ export function needsToExport(path: string) {
 
 /** Returns the prefix of `path` before any wildcard, because privileges are never granted on wildcards. */
 export function readPathOf(path: string): string {
-  return new PathPattern(path).exactPrefix.join(".") || "root";
+  return new PathPattern(path).prefixPath;
 }
 
 /** Returns why the creator of a task may no longer export its rows, or undefined if the export is still allowed. */

@@ -105,7 +105,7 @@ export class Rights {
 
 /** Returns the part of the path before the first wildcard. */
 function exactPrefixOf(pattern: string): string {
-  return new PathPattern(pattern).exactPrefix.join(".") || "root";
+  return new PathPattern(pattern).prefixPath;
 }
 
 /**

@@ -106,7 +106,7 @@ async function filterOf(
 
 /** Returns the readable subtrees in which the pattern may have matches. */
 function readableIn(pattern: PathPattern, view: View): readonly string[] {
-  const prefix = pattern.exactPrefix.join(".") || "root";
+  const prefix = pattern.prefixPath;
   if (view.paths.some((path) => isPrefixPath(path, prefix))) return [prefix];
   const depth = pattern.nodes.includes("**") ? pattern.nodes.indexOf("**") : pattern.nodes.length;
   return view.paths.filter((path) => splitPath(path).every((node, at) => at >= depth || pattern.matchesNode(at, node)));
