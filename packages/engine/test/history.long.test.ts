@@ -81,6 +81,28 @@ describe("an aggregate", () => {
     expect(await history.checkAggregate({ from: 100n, to: MAX_TIME })).toEqual({ decoded: 2, statistics: 2 * 24 });
   });
 
+  it.each([
+    ["regular", (row: number) => 4 * row],
+    ["irregular", (row: number) => 4 * row + (row % 2)],
+  ])("adds many late rows to the statistics of a block with %s times", async (_, timeOf) => {
+    const history = new History(await start({ blockRows: BLOCK_ROWS }));
+    history.write(range(0, BLOCK_ROWS).map(timeOf));
+    await history.host.flushMemtable();
+    // Together with the block, these are too many rows for one merge.
+    for (const offset of [2, 3])
+      history.write(
+        range(0, 350).map((row) => 4 * row + offset),
+        () => HIGH + offset,
+      );
+    expect(await history.checkAggregate()).toEqual({ decoded: 0, statistics: 2 });
+    await history.checkAggregate({ from: 100n, to: MAX_TIME });
+    const changes = [() => history.remove("a", 2, 2), () => history.widen(), () => history.write([8], () => HIGH)];
+    for (const change of changes) {
+      change();
+      await history.checkAggregate();
+    }
+  });
+
   it("that ends early leaves no partial statistics in the cache", async () => {
     const history = await longHistory();
     for (const asks of range(0, 6)) {
