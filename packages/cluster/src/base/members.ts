@@ -52,7 +52,8 @@ export function probationMs(returns: number, deadNodeAfterMs: number): number {
 export function isOnProbation({ probation }: NodeRecord, nowMs: number, deadNodeAfterMs: number): boolean {
   if (probation === undefined) return false;
   const remainingMs = probation.untilMs - nowMs;
-  // An end far beyond the probation's length was recorded before the clocks were set back.
+  // An end far beyond the probation's length was recorded before the clocks were set back. Such a probation applies
+  // only when its end comes near.
   return remainingMs > 0 && remainingMs < 2 * probationMs(probation.returns, deadNodeAfterMs);
 }
 
