@@ -159,8 +159,8 @@ it("a continuous query reports rows that overwrite each other", async () => {
   await client.series(`CREATE CONTINUOUS QUERY q ON overwriting RESAMPLE EVERY 1s FOR 3h BEGIN
     SELECT top(v, 2) INTO y.m FROM m GROUP BY time(1h) END`);
   await expect
-    .poll(async () => (await sql("SHOW CONTINUOUS QUERIES"))[0]?.["last error"], { timeout: 30_000 })
-    .toMatch(/1 point since .* replaced the values of another with the same series and time/);
+    .poll(async () => (await sql("SHOW CONTINUOUS QUERIES"))[0]?.["last error"])
+    .toMatch(/1 point since .* overwrote earlier points with the same series and time/);
   await client.series("DROP CONTINUOUS QUERY q ON overwriting");
 });
 

@@ -44,7 +44,7 @@ export function protocolRemarks(evidence: Evidence): readonly Remark[] {
   ];
 }
 
-/** Telegraf's `iotdb` output drops rejected values without a message. A person's query may have failed too, so it is a note. */
+/** Telegraf's `iotdb` output drops rejected values without a message. Queries cause these errors too, so this is only a note. */
 function rejectedIotdbCalls(evidence: Evidence): readonly Remark[] {
   const { protocols } = protocolsReport(evidence, { withClientPorts: true });
   const refused = protocols.find(({ protocol }) => protocol === "iotdb")?.refused ?? [];

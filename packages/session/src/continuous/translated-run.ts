@@ -76,7 +76,7 @@ export async function computeTranslatedRun(
     ...skipped,
     roundingNote ?? false,
     overwritten > 0 &&
-      `${counted(overwritten, "point")} since ${since} replaced the values of another with the same series and time: add GROUP BY * to keep the tags`,
+      `${counted(overwritten, "point")} since ${since} overwrote earlier points with the same series and time: each tag that tells them apart must be in GROUP BY`,
     isEarly && earlyRunNote(since),
     isPartlyExpired &&
       `the window at ${since} was computed after its start had expired: give the source a longer duration`,
