@@ -53,7 +53,7 @@ export const PARTS: readonly Part[] = [
   { name: "protocols", command: "bench protocols --only devices,rows,single", trial: FEW_ROUNDS },
   {
     name: "history",
-    command: "bench history --points 1e8 --only plain,late-rows,deletions,ttl",
+    command: "bench history --points 1e8 --only live,plain,late-rows,deletions,ttl",
     trial: `--points 2e6 ${FEW_ROUNDS}`,
   },
   { name: "schema", command: "bench schema", trial: "--devices 1000" },
