@@ -158,11 +158,14 @@ const REFUSALS = ["SQL_SYNTAX", "SQL_SEMANTIC", "UNSUPPORTED"];
 /** The release refuses this only to IoTDB clients, whose errors have other codes. */
 const MIXED_NUMBERS = /ALIGN BY DEVICE: .* is (?:INT32|INT64|FLOAT|DOUBLE), but .* is (?:INT32|INT64|FLOAT|DOUBLE)$/s;
 
-/** A mixed cluster may refuse it with another code, provided that it works after the upgrade. */
+/**
+ * A mixed cluster may refuse it with another code, because it checks versions before it plans. After the upgrade, it must
+ * work or have the release's code again.
+ */
 function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Comparison): boolean {
   const isRefused = REFUSALS.includes(expected.error?.code ?? "") || MIXED_NUMBERS.test(expected.error?.message ?? "");
   if (coordinator === "released" || !isRefused) return false;
-  if (upgraded.error !== undefined) return false;
+  if (upgraded.error !== undefined && upgraded.error.code !== expected.error?.code) return false;
   if (actual.error === undefined) return firstDifference(query, upgraded, actual) === undefined;
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
