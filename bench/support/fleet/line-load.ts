@@ -32,6 +32,8 @@ type Figures = Round<keyof typeof LABELS>;
 type FiguresWhileRunning = Omit<Figures, "stoppedDirectoryMb">;
 
 const MEMORY_SAMPLE_MS = 100;
+/** Ringtide truncates its log up to a second after a flush, so an immediate stop would measure either of two sizes. */
+const IDLE_BEFORE_STOP_MS = 3000;
 const RETRY_MS = 100;
 const MAX_RETRIES_PER_BODY = 600;
 /** The sum of floats depends on their order, and VictoriaMetrics keeps only about 12 digits of each. */
@@ -151,6 +153,7 @@ async function runRound(contender: Contender, workload: Workload, options: LineL
     if (contender.profileDirectory === undefined || running.profile === undefined) await load();
     else await running.profile(contender.profileDirectory, `${options.name}-${running.pids.length}-nodes`, load);
     await checkStored(running, workload);
+    await setTimeout(IDLE_BEFORE_STOP_MS);
     // A running QuestDB allocates many times the size of its data in advance, and releases that space when it stops.
     await running.shutDown();
     return { ...(figures as FiguresWhileRunning), stoppedDirectoryMb: directoryMbOf(running) };
