@@ -39,7 +39,8 @@ export const ENGLISH: Words = {
   introduction: (versions, cores) =>
     `Measured with Ringtide ${versions} on ${cores} cores, which servers and client share. One node of each system gets the same *line protocol*
 from 4,000 or 40,000 hosts with ten tags. *Tablets* are batches of 1,000 rows per device, which three nodes of Ringtide get from
-its client library, and one node of the others as line protocol. The best figure is bold, and a dash means not measured.`,
+its client library, and one node of the others as line protocol.
+Queries are warm, and those of hosts read a live database. The best figure is bold, and a dash means not measured.`,
   acknowledged: ["an acknowledged write is", "on disk", "on disk", "in memory", "in the page cache"],
   rows: {
     lines: "line protocol, 4,000 hosts: ingest, M points/s",
@@ -56,7 +57,7 @@ its client library, and one node of the others as line protocol. The best figure
     last: "tablets: 1,000 last values, ms",
   },
   lateRows: (plainMs, lateMs) =>
-    `Until they are compacted, 5% late rows slow a count of 100 million points from ${plainMs} to ${lateMs} ms of CPU time.`,
+    `Until they are compacted, 5% late rows slow the first count of 100 million points from ${plainMs} to ${lateMs} ms of CPU time.`,
   stalls: "Longest write stall in seconds, when the leader of three nodes fails for up to 60 s:",
   faults: {
     kill: "`kill -9`",
@@ -72,7 +73,7 @@ its client library, and one node of the others as line protocol. The best figure
 
 export const CHINESE: Words = {
   introduction: (versions, cores) =>
-    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。每个系统都运行单个节点，接收来自 4,000 或 40,000 台主机的相同**行协议**数据，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。最佳值以粗体标出，短横线表示未测量。`,
+    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。每个系统都运行单个节点，接收来自 4,000 或 40,000 台主机的相同**行协议**数据，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。查询均已预热，针对主机的查询在持续写入的数据库上执行。最佳值以粗体标出，短横线表示未测量。`,
   acknowledged: ["写入返回成功时，数据", "已落盘", "已落盘", "在进程内存中", "在页缓存中"],
   rows: {
     lines: "行协议，4,000 台主机：写入速度（百万点/秒）",
@@ -89,7 +90,7 @@ export const CHINESE: Words = {
     last: "Tablet：1,000 条序列的最新值（毫秒）",
   },
   lateRows: (plainMs, lateMs) =>
-    `在合并完成之前，5% 的乱序数据会使统计 1 亿个点所需的 CPU 时间从 ${plainMs} 毫秒增加到 ${lateMs} 毫秒。`,
+    `在合并完成之前，5% 的乱序数据会使首次统计 1 亿个点所需的 CPU 时间从 ${plainMs} 毫秒增加到 ${lateMs} 毫秒。`,
   stalls: "三节点集群的 leader 发生最长 60 秒的故障时，写入的最长停顿（秒）：",
   faults: {
     kill: "`kill -9`",
@@ -120,7 +121,7 @@ function stalls(run: Published, words: Words): string {
 
 export function headlines(run: Published, words: Words): string {
   const rows = Object.entries(ROWS).map(([key, cellsOf]) => [words.rows[key as keyof typeof ROWS], ...cellsOf(run)]);
-  const countMs = (name: string) => rounded(figureOf(run, "history", HISTORY_POINTS, name, "countMs"));
+  const countMs = (name: string) => rounded(figureOf(run, "history", HISTORY_POINTS, name, "countFirstMs"));
   const versions = new Set([run, ...Object.values(run.updates ?? {})].map(({ version }) => version));
   return [
     words.introduction([...versions].join(" / "), run.machine.cores),

@@ -11,7 +11,7 @@ import {
   ofTablets,
   SYSTEMS,
 } from "./comparisons.ts";
-import { figureOf, type Published, ranked, rounded, table } from "./published.ts";
+import { type Cell, figureOf, type Published, ranked, rounded, table } from "./published.ts";
 
 const TABLET_QUERIES = {
   raw100kx10: "100,000 rows of ten series",
@@ -46,6 +46,8 @@ const SENDERS = {
 const FOR_ONE_DEVICE = ["rest-tablet", "sql"];
 
 const HISTORY_CASES = {
+  live: "live: a TTL, a backfill, unflushed rows and a writer",
+  "live-compacted": "the same after compaction",
   plain: "written in time order",
   "late-rows": "with 5% more rows that arrived late",
   "late-rows-compacted": "the same after compaction",
@@ -93,6 +95,15 @@ const KINDS = {
 
 const rowsOf = <Row>(labels: Readonly<Record<string, string>>, cellsOf: (key: string) => readonly Row[]) =>
   Object.entries(labels).map(([key, label]) => [label, ...cellsOf(key)]);
+
+const joined = (cells: readonly Cell[]): string =>
+  cells.map((cell) => (typeof cell === "number" ? rounded(cell) : cell)).join(" / ");
+
+/** Each cell has the figure of the query's first runs, and that of its warm ones. */
+function firstAndWarm(query: string, cellsOf: (row: string) => readonly Cell[]): Cell[] {
+  const first = cellsOf(`${query}, first runs`);
+  return [query, ...cellsOf(query).map((warm, at) => (warm === undefined ? undefined : joined([first[at], warm])))];
+}
 
 const largestNodeMb = (run: Published, part: string): number =>
   Math.max(...[0, 1, 2].map((node) => figureOf(run, part, "rssMb", node)));
@@ -143,8 +154,7 @@ function singleRows(run: Published): string {
       const pair = ["ours", "theirs"].map((side) =>
         figureOf(run, "etcd", "peers", "etcd", "figures", `${figure}, ${clients}`, side, "median"),
       );
-      const cells = ranked(figure === "writes/s" ? "highest" : "lowest", pair);
-      return cells.map((cell) => (typeof cell === "number" ? rounded(cell) : cell)).join(" / ");
+      return joined(ranked(figure === "writes/s" ? "highest" : "lowest", pair));
     }),
   ]);
   return table(["Ringtide / etcd", ...figures], rows);
@@ -169,13 +179,15 @@ function lines(run: Published): string {
 }
 
 function fleet(run: Published): string {
-  const row = (label: string, compared: Compared, ...path: readonly string[]) => [
-    label,
+  const cells = (compared: Compared, ...path: readonly string[]) => [
     ...ranked("lowest", compared.toSpliced(SYSTEMS.indexOf("InfluxDB"), 1)),
     figureOf(run, "fleet-3-nodes", FLEET_HOSTS, ...path),
     figureOf(run, "fleet-100000", 100_000, ...path),
   ];
-  const load = (label: string, figure: string) => row(label, ofFleetLoad(run, figure), "load", "Ringtide", figure);
+  const load = (label: string, figure: string) => [
+    label,
+    ...cells(ofFleetLoad(run, figure), "load", "Ringtide", figure),
+  ];
   return table(
     ["40,000 hosts", "Ringtide", "VictoriaMetrics", "QuestDB", "Ringtide, three nodes", "Ringtide, 100,000 hosts"],
     [
@@ -183,14 +195,16 @@ function fleet(run: Published): string {
       load("load, peak memory of a process, MiB", "peakMb"),
       load("bytes per point in the data directory", "directoryBytesPerPoint"),
       load("bytes per point in data files", "bytesPerPoint"),
-      ...FLEET_QUERIES.map((query) => row(query, ofFleetQuery(run, query), "queries", query, "Ringtide")),
+      ...FLEET_QUERIES.map((query) =>
+        firstAndWarm(query, (row) => cells(ofFleetQuery(run, row), "queries", row, "Ringtide")),
+      ),
     ],
   );
 }
 
 function influxQl(run: Published): string {
-  const rows = FLEET_QUERIES.map((query) => [query, ...ranked("lowest", ofInfluxQl(run, query))]);
-  return table(["4,000 hosts, CPU ms per query", "Ringtide", "InfluxDB"], rows);
+  const rows = FLEET_QUERIES.map((query) => firstAndWarm(query, (row) => ranked("lowest", ofInfluxQl(run, row))));
+  return table(["4,000 hosts, CPU ms, first / warm", "Ringtide", "InfluxDB"], rows);
 }
 
 function protocols(run: Published): string {
@@ -206,9 +220,11 @@ function protocols(run: Published): string {
 
 function history(run: Published): string {
   const of = (name: string) =>
-    ["lastHourMs", "countMs"].map((query) => figureOf(run, "history", HISTORY_POINTS, name, query));
+    ["lastHour", "count", "filter"].map((query) =>
+      joined(["FirstMs", "Ms"].map((phase) => figureOf(run, "history", HISTORY_POINTS, name, query + phase))),
+    );
   return table(
-    ["100 M points", "all rows of the last hour, CPU ms", "count of all points, CPU ms"],
+    ["100 M points, CPU ms, first / warm", "rows of the last hour", "count of all points", "value filter"],
     rowsOf(HISTORY_CASES, of),
   );
 }
