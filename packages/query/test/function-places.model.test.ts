@@ -31,7 +31,7 @@ type Case = readonly [name: FunctionName, type: TypeName, position: Position, di
 
 /** Describes what is wrong with the result, or returns undefined if it is correct. */
 async function faultOf([name, type, position, dialect]: Case): Promise<string | undefined> {
-  const { sql, question, hasTags } = placedCall(name, type, position, dialect === "ringtide");
+  const { sql, question, hasTags } = placedCall(name, type, position, dialect);
   const ask = async (): Promise<Answer> => {
     const { names, rows, result } = await cluster.rows(sql, "UTC", dialect);
     const shown = <T>(list: readonly T[]) => list.slice(hasTags ? 1 : 0);
@@ -83,6 +83,19 @@ it("each function matches the model in each clause, or is refused where it is in
 it("__endTime with DISABLE ALIGN is refused", async () => {
   const sql = "SELECT __endTime, count(i1) FROM root.a.d1 GROUP BY SESSION(1ms) DISABLE ALIGN";
   await expect(cluster.rows(sql, "UTC", "iotdb-0.12")).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
+});
+
+it.each([
+  "GROUP BY TAGS(site)",
+  "GROUP BY ([0, 12), 2ms), TAGS(site)",
+  "GROUP BY LEVEL = 1",
+  "ALIGN BY TAGS(site)",
+  "",
+])("an aggregate in WHERE is refused with '%s'", async (clause) => {
+  for (const aggregate of ["last_value(time + 0)", "max(i1)", "count_if(b1)", "integral(d1 + 1)"]) {
+    const sql = `SELECT count(i1) FROM root.a.d1 WHERE ${aggregate} IS NOT NULL ${clause}`;
+    await expect(cluster.rows(sql), sql).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
+  }
 });
 
 it("no syntactically valid SELECT fails with INTERNAL", async () => {

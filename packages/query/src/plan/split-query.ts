@@ -3,6 +3,7 @@ import {
   aggregatesLocfOverTime,
   type Call,
   callOf,
+  callsIn,
   DEVICE_KEY,
   type Expression,
   expressionsOf,
@@ -36,7 +37,7 @@ import { HeldPlanner, usesHeldValues } from "./held.ts";
 import { keyOf } from "./items.ts";
 import { keyNamedBy, keyNamesOf, withDeviceKey } from "./keys.ts";
 import { aggregatesOf, callsOf, columnNamed, outerPlan, seriesKeysOf } from "./outer-query.ts";
-import { isTest, withinRange } from "./range.ts";
+import { checkRowByRow, isTest, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
 import { interleavesDevices, type PlanContext } from "./sets.ts";
 import { needsTagSets } from "./tags.ts";
@@ -128,6 +129,9 @@ export class SplitQuery {
     if (expressionsOf(written).some(hasShift)) checkShifts(written);
     // Rejects locf of an aggregate, which as an operand would be split again without end.
     for (const expression of expressionsOf(written)) withHeldSeries(expression);
+    // The same holds for an aggregate in WHERE, which every part would inherit.
+    for (const call of written.where === undefined ? [] : callsIn(written.where))
+      if (isAggregate(call.function)) checkRowByRow(call);
     const select = withoutWindowEnds(written);
     const { groupByClock: _, groupByRows: __, items, having, orderBy, withoutNull, ...rest } = select;
     this.#select = select;

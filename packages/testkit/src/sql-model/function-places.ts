@@ -1,4 +1,5 @@
 import { hasCode } from "@ringtide/common";
+import type { DialectName } from "@ringtide/session";
 import {
   CALLED,
   callsIn,
@@ -233,7 +234,7 @@ export function placedCall(
   name: FunctionName,
   type: TypeName,
   { place, nesting }: Position,
-  isOwnDialect = false,
+  dialect: DialectName = "iotdb-1",
 ): PlacedCall {
   const value = nesting(name, type);
   const result = typeOfText(value);
@@ -256,7 +257,7 @@ export function placedCall(
     clausesText(clauses),
   ].join(" ");
   const hasTags = groupBy?.includes(BY_TAGS) === true;
-  if (result === undefined || !isAllowed(pieces, expressionOf(value), place, isOwnDialect))
+  if (result === undefined || !isAllowed(pieces, expressionOf(value), place, dialect))
     return { sql, question: undefined, hasTags };
   const expressions = items.map(expressionOf);
   const grouping = `GROUP BY ${groupBy?.replace(`, ${BY_TAGS}`, isOfOneDevice ? "" : ", LEVEL = 0")}`;
@@ -288,7 +289,7 @@ function isAllowed(
   { items, where, groupBy = "" }: Pieces,
   value: Expression,
   place: Place,
-  isOwnDialect: boolean,
+  dialect: DialectName,
 ): boolean {
   const names = functionsIn(value);
   if (Object.values(IN_ROWS).includes(place)) {
@@ -297,12 +298,14 @@ function isAllowed(
     const takesAggregates = place === IN_ROWS["SELECT"] || place === IN_ROWS["SELECT by device"];
     return !isFilter && (takesAggregates || !names.some(isAggregate));
   }
-  if (groupBy.includes(BY_TAGS) && isOwnDialect) return names.some(isAggregate);
-  if (groupBy.includes(BY_TAGS))
-    return (
-      items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+(?:, \w+)?\)$/.test(item)) &&
-      names.some(isAggregate)
-    );
+  if (groupBy.includes(BY_TAGS) && dialect === "ringtide") return names.some(isAggregate);
+  if (groupBy.includes(BY_TAGS)) {
+    const isPlain =
+      dialect === "iotdb-1"
+        ? items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+(?:, \w+)?\)$/.test(item))
+        : value.kind === "call" && isAggregate(value.function) && value.inputs.every(({ kind }) => kind !== "call");
+    return isPlain && names.some(isAggregate);
+  }
   return names.some(isAggregate) && !(groupBy.includes("LEVEL") && names.includes("count_time"));
 }
 
