@@ -112,6 +112,17 @@ it("random plants give the model's results however a query runs, and windows add
   expect(counts.tasks).toBeGreaterThan(0);
 });
 
+it("a counter with a maximum age of more than an era has no increase in the window that starts at its expiry", async () => {
+  const DAY = 86_400_000_000_000n;
+  const cluster = TestCluster.naive(
+    [{ device: "root.a.d", measurement: "v", type: DataType.DOUBLE, points: [{ time: 0n, value: 1 }] }],
+    ["root.a"],
+  );
+  const session = { now: 4n * ERA_SPAN, precision: "ns", zone: "UTC" } as const;
+  const sql = `SELECT increase(v, 60d) FROM root.a.d WHERE locf(v) > 0 GROUP BY ([${59n * DAY}, ${62n * DAY}), ${DAY}ns)`;
+  expect((await queryPlant(cluster, session, sql)).map(({ values }) => values[0])).toEqual([0, null, null]);
+});
+
 it("a maximum age of more than an era does not lose its last interval to rounding", async () => {
   const points = [{ time: ERA_SPAN - 1n, value: 1 }];
   const cluster = TestCluster.naive(

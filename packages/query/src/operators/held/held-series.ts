@@ -97,8 +97,9 @@ export class HeldSeries {
           // Otherwise another series' point at the moment of expiry would decide whether a window has an increase.
           const until = time + (isCounter ? 1 : (lengths[row] as number));
           // An interval ends where its value expires, but that time is rounded if the maximum age exceeds an era.
-          const age = time - since + Math.max(until - time, minLength) / 2;
-          found[row] = age <= maxAge && until <= now && !(isMeter && time >= now) ? latest : none;
+          // The maximum is subtracted first, because such an age has no room for half a tick.
+          const excess = time - since - maxAge + Math.max(until - time, minLength) / 2;
+          found[row] = excess <= 0 && until <= now && !(isMeter && time >= now) ? latest : none;
         }
       }
       if (latest < none) this.#carry(slot, valueAt(input, latest) as Value, base, since);

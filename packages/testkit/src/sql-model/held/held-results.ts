@@ -27,7 +27,13 @@ function columnsOf({ items, layout }: HeldQuery, machines: readonly Machine[]): 
   if (!joinsMachines(layout)) return items.map((item) => ({ item, machines }));
   return items.flatMap((item) => {
     const complete = machines.filter((machine) => hasSeries(machine, item.term));
-    const groups = layout === "level" ? byLine(complete) : complete.map((machine) => [machine]);
+    // The columns of the devices that have the first series come first.
+    const rankOf = ({ points }: Machine): number =>
+      item.term.uses.findIndex(({ measurement }) => points.has(measurement));
+    const groups =
+      layout === "level"
+        ? byLine(complete)
+        : complete.toSorted((a, b) => rankOf(a) - rankOf(b)).map((machine) => [machine]);
     return groups.map((group) => ({ item, machines: group }));
   });
 }
