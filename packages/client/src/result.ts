@@ -264,8 +264,8 @@ export class Result implements AsyncIterable<Row> {
     try {
       await this.#statement.cancel();
     } catch (error) {
-      // STATEMENT_UNKNOWN means that the statement has already finished.
-      if (!hasCode(error, "STATEMENT_UNKNOWN")) throw error;
+      // The statement has already finished, or ended when the node lost the session.
+      if (!hasCode(error, "STATEMENT_UNKNOWN", "SESSION_UNKNOWN")) throw error;
     } finally {
       this.#reader.cancelled();
     }

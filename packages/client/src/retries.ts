@@ -58,7 +58,8 @@ const MAX_DELAY_MS = 500;
 
 /**
  * Retries a request, on other nodes too, until it succeeds or fails permanently. After `retryTimeoutMs` it fails with
- * OUTCOME_UNKNOWN if an attempt may have taken effect, and otherwise with the last error.
+ * OUTCOME_UNKNOWN if an attempt may have taken effect, and otherwise with the last error. If the node has only lost the
+ * session, one more attempt reopens it first.
  */
 export function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Promise<T> {
   return new RetriedRequest(policy, work).run(policy.signal);
@@ -82,6 +83,8 @@ class RetriedRequest<T> {
   #unknown: RingtideError | undefined;
   /** A request leaves a node early only once. If it is the cause of the stall, it must not stall every node. */
   #hasFailedOver = false;
+  /** True once the time is up, during the one further attempt that reopens the session. */
+  #isLastAttempt = false;
 
   constructor(policy: RetryPolicy, work: Attempts<T>) {
     this.#policy = policy;
@@ -115,13 +118,15 @@ class RetriedRequest<T> {
         attempt?.cancel(thrown);
         if (signal?.aborted) throw thrown;
         await sleep(clock, this.#retryDelayMs(link, asRingtideError(thrown)), signal);
+        if (this.#isLastAttempt) next = link;
       }
     }
     return await this.#overtake(stalled);
   }
 
   #wait<R>({ monitor }: NodeLink, response: Promise<R>, mayLeave: boolean): Promise<R | Failover<NodeLink>> {
-    return mayLeave && !this.#hasFailedOver ? monitor.waitOrFailOver(response) : monitor.wait(response);
+    const mayFailOver = mayLeave && !this.#hasFailedOver && !this.#isLastAttempt;
+    return mayFailOver ? monitor.waitOrFailOver(response) : monitor.wait(response);
   }
 
   /** Opens the session at the node, or returns the node to use instead. */
@@ -186,9 +191,14 @@ class RetriedRequest<T> {
     this.#failedLast = error.code === "SESSION_UNKNOWN" ? undefined : link;
     if (this.#work.hasEffect && !error.spec.outcomeKnown) this.#unknown = error;
     const delayMs = backOffMs(random, tries) + (tries === 0 ? 0 : retryAfterMs(error));
-    if (closed() || clock.monotonicMs() + delayMs >= this.#untilMs)
-      throw this.#unknown === undefined ? error : outcomeUnknown(this.#unknown, error);
-    return delayMs;
+    const mayContinue = !closed() && !this.#isLastAttempt;
+    if (mayContinue && clock.monotonicMs() + delayMs < this.#untilMs) return delayMs;
+    // The node works, and has only lost the session. To the caller, this error would mean that it is closed for good.
+    if (mayContinue && error.code === "SESSION_UNKNOWN") {
+      this.#isLastAttempt = true;
+      return 0;
+    }
+    throw this.#unknown === undefined ? error : outcomeUnknown(this.#unknown, error);
   }
 }
 

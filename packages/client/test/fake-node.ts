@@ -35,6 +35,7 @@ export class FakeNode {
   state = "ready";
   welcome: Init<OpenSessionResponse> = {};
   onOpen: (() => void) | undefined;
+  onCancel: (() => void) | undefined;
   onInsert: OnInsert = (request) => ({ sequence: request.sequence, affected: 1 });
   onExecute: OnExecute = async function* () {
     yield { header: { operation: "nothing" } };
@@ -86,6 +87,7 @@ export class FakeNode {
           const { isPing, statementId } = decodeMessage(CancelRequest, bytes, "request");
           if (isPing) this.pings++;
           else this.cancelled.push(statementId);
+          if (!isPing) this.onCancel?.();
           return encodeMessage(CancelResponse, { nodeState: this.state });
         },
       },

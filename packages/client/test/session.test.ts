@@ -269,6 +269,34 @@ describe("insert", () => {
     expect(home.opened).toHaveLength(2);
     expect(home.opened[1]?.session).toBe(home.opened[0]?.session);
   });
+
+  it.each([0, 1, 3])("also opens it again after the time for retries is up, with %i other nodes", async (others) => {
+    const ports = virtualPorts();
+    const nodes = await Promise.all(Array.from({ length: 1 + others }, () => node(ports.net)));
+    const opened = await session(
+      nodes.map(({ address }) => address),
+      { ...ports, retryTimeoutMs: 900 },
+    );
+    for (const one of nodes) one.onInsert = ({ sequence }) => refusal(sequence, "NO_LEADER");
+    expect(await codeOf(opened.insert(tablet()))).toBe("NO_LEADER");
+    for (const one of nodes) {
+      const opensBeforeRestart = one.opened.length;
+      one.onInsert = ({ sequence }, stream) => {
+        if (one.opened.length > opensBeforeRestart) return { sequence, affected: 1 };
+        ports.clock.setTimer(1000, () => stream.write(one.answer(refusal(sequence, "SESSION_UNKNOWN"))));
+        return undefined;
+      };
+    }
+    expect(await opened.insert(tablet())).toEqual({ affected: 1 });
+  });
+
+  it("gives up at a node that forgets the session each time", async () => {
+    const home = await node();
+    home.onInsert = ({ sequence }) => refusal(sequence, "SESSION_UNKNOWN");
+    const opened = await session([home.address], { retryTimeoutMs: 0 });
+    expect(await codeOf(opened.insert(tablet()))).toBe("SESSION_UNKNOWN");
+    expect(home.inserts).toHaveLength(2);
+  });
 });
 
 describe("execute", () => {
@@ -353,6 +381,16 @@ describe("execute", () => {
     };
     await (await session([home.address])).execute("select s + 1 into root.sg.d1(s) from root.sg.d1");
     expect(home.statements.map(({ retry }) => retry)).toEqual([false, false, true]);
+  });
+
+  it.each(["STATEMENT_UNKNOWN", "SESSION_UNKNOWN"] as const)("cancels without an error despite %s", async (code) => {
+    const home = await node();
+    home.onCancel = () => {
+      throw new RingtideError(code, "the node no longer knows it");
+    };
+    const result = await (await session([home.address])).execute("select s from root.sg.d1");
+    await result.cancel();
+    expect(home.cancelled).toHaveLength(1);
   });
 
   it("cancels through the result and through a signal", async () => {

@@ -214,7 +214,5 @@ function appliedAt(nodes: readonly SimNode[], { device }: Subject): number {
 }
 
 function comesOfFault(error: unknown): boolean {
-  return (
-    error instanceof RingtideError && (error.spec.retryable || hasCode(error, "OUTCOME_UNKNOWN", "SESSION_UNKNOWN"))
-  );
+  return error instanceof RingtideError && (error.spec.retryable || hasCode(error, "OUTCOME_UNKNOWN"));
 }
