@@ -221,6 +221,8 @@ export const FEATURES = {
   alertConditions: 6,
   /** Dashboards with bars, XY plots or a calendar range. */
   dashboardCharts: 6,
+  /** The plan can shorten a probation that a wrong clock has dated in the future. */
+  shortenedProbations: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

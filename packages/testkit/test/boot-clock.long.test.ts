@@ -1,5 +1,4 @@
 import { operate } from "@ringtide/client";
-import { isOnProbation } from "@ringtide/cluster";
 import { assert, parseAddress } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
@@ -306,13 +305,27 @@ describe("clocks that were a year ahead", () => {
     await at.correct();
     expect(untilMs()).toBeUndefined();
   });
+});
 
-  it.each([
-    [YEAR_MS, DAY_MS],
-    [300_000, 4000],
-  ])("by %i ms do not extend a probation of %i ms", (errorMs, lengthMs) => {
-    const addresses = { host: "a", metaPort: 1, dataPort: 2, clientPort: 3 };
-    const node = { id: 1, uuid: "a", addresses, probation: { returns: 2, untilMs: errorMs + lengthMs } };
-    expect([errorMs, 0].map((nowMs) => isOnProbation(node, nowMs, lengthMs / 2))).toEqual([true, false]);
+describe("a probation of 60 s", () => {
+  it.each([0, 300_000, YEAR_MS])("is not extended if clocks that were %i ms ahead are corrected", async (errorMs) => {
+    const at = await site(4, { dead_node_after_ms: "30000" });
+    const record = () => at.cluster.node(0).node?.cluster.members[3];
+    await at.boot(errorMs);
+    const failing = at.cluster.nodes.find(({ name }) => name === record()?.addresses.host);
+    assert(failing !== undefined && failing !== at.cluster.node(0), "another node than the observed one fails");
+    for (let deaths = 0; deaths < 2; deaths++) {
+      failing.losePower();
+      await at.cluster.run(45_000);
+      expect(record()?.isDead).toBe(true);
+      failing.start();
+      await at.cluster.run(10_000);
+    }
+    expect(record()?.probation?.returns).toBe(2);
+    await at.correct();
+    const { returns, untilMs = 0 } = record()?.probation ?? {};
+    expect(returns).toBe(2);
+    expect(untilMs - at.nowMs()).toBeGreaterThan(30_000);
+    expect(untilMs - at.nowMs()).toBeLessThanOrEqual(60_000);
   });
 });

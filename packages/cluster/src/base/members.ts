@@ -40,21 +40,9 @@ export interface Probation {
 
 /** A mistyped duration must not disable the replacement of a node for good. */
 export const MAX_MAINTENANCE_DAYS = 30;
-const MAX_PROBATION_MS = 86_400_000;
 
-/** The probation doubles with each return after the first, so it soon outlasts the uptime of a node that keeps failing. */
-export function probationMs(returns: number, deadNodeAfterMs: number): number {
-  if (returns <= 1) return 0;
-  const factor = Math.min(2 ** (returns - 1), MAX_PROBATION_MS);
-  return Math.min(deadNodeAfterMs * factor, MAX_PROBATION_MS);
-}
-
-export function isOnProbation({ probation }: NodeRecord, nowMs: number, deadNodeAfterMs: number): boolean {
-  if (probation === undefined) return false;
-  const remainingMs = probation.untilMs - nowMs;
-  // An end far beyond the probation's length was recorded before the clocks were set back. Such a probation applies
-  // only when its end comes near.
-  return remainingMs > 0 && remainingMs < 2 * probationMs(probation.returns, deadNodeAfterMs);
+export function isOnProbation({ probation }: NodeRecord, nowMs: number): boolean {
+  return probation !== undefined && probation.returns > 1 && nowMs < probation.untilMs;
 }
 
 /** The settings that the nodes agree on when the cluster forms. Every member stores them in its data directory. */

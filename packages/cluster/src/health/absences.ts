@@ -1,6 +1,6 @@
 import type { Clock, NodeId } from "@ringtide/common";
 import { GROUP_PORTS } from "../base/group-port.ts";
-import { isOnProbation, type NodeRecord } from "../base/members.ts";
+import type { NodeRecord } from "../base/members.ts";
 import type { Peers } from "./peers.ts";
 
 interface AbsencesParts {
@@ -53,11 +53,6 @@ export class Absences {
     const { deadNodeAfterMs } = this.#parts.options;
     if (deadNodeAfterMs === 0) return Number.POSITIVE_INFINITY;
     return Math.max(0, deadNodeAfterMs - (this.#absentMs.get(node) ?? 0));
-  }
-
-  /** `nowMs` is the cluster time. */
-  isOnProbation(node: NodeRecord, nowMs: number): boolean {
-    return isOnProbation(node, nowMs, this.#parts.options.deadNodeAfterMs);
   }
 
   /** Whether this node has not heard the other one for the longest election timeout. */

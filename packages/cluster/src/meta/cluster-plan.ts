@@ -154,6 +154,12 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
         return this.#change(command.node, ({ isDead, ...node }) =>
           isDead ? { ...node, probation: { returns: command.returns, untilMs: command.untilMs } } : undefined,
         );
+      case "shortenProbation":
+        return this.#change(command.node, (node) =>
+          node.probation !== undefined && node.probation.untilMs > command.untilMs
+            ? { ...node, probation: { ...node.probation, untilMs: command.untilMs } }
+            : undefined,
+        );
       case "beginMaintenance":
         return this.#change(command.node, ({ isDead: _, ...node }) => ({
           ...node,

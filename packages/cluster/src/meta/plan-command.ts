@@ -33,6 +33,8 @@ export const PLAN_COMMAND = v.variant("kind", [
   ofKind("markDead", { node: POSITIVE }),
   /** See `Probation`. */
   ofKind("markAlive", { node: POSITIVE, returns: POSITIVE, untilMs: POSITIVE }),
+  /** Does nothing if the node's probation ends by then. */
+  ofKind("shortenProbation", { node: POSITIVE, untilMs: POSITIVE }),
   /** Also clears the mark of a dead node. */
   ofKind("beginMaintenance", { node: POSITIVE, untilMs: POSITIVE }),
   /** With `ifUntilMs`, it ends only that maintenance, and not an extension. Without, it also ends a probation. */

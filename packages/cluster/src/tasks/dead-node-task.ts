@@ -1,5 +1,5 @@
 import { type NodeId, supports } from "@ringtide/common";
-import { MAX_MAINTENANCE_DAYS, type NodeRecord, type Probation, probationMs } from "../base/members.ts";
+import { MAX_MAINTENANCE_DAYS, type NodeRecord, type Probation } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Absences } from "../health/absences.ts";
@@ -18,12 +18,13 @@ interface DeadNodeTaskParts extends TaskPorts {
 const INTERVAL_MS = 500;
 /** Maintenance that ends later than this was begun while the clocks were ahead. */
 const MAX_REMAINING_MS = (MAX_MAINTENANCE_DAYS + 1) * 24 * 3_600_000;
+const MAX_PROBATION_MS = 24 * 3_600_000;
 /** Earlier returns no longer count once the last probation has been over for this long. */
 const FORGET_RETURNS_MS = 7 * 24 * 3_600_000;
 
 /**
- * Marks absent nodes as dead, clears the mark when they return, and ends maintenance that has expired. `PlacementTask`
- * moves the replicas. Runs on the meta leader.
+ * Marks absent nodes as dead, clears the mark when they return, ends maintenance that has expired, and shortens
+ * probations that are too long. `PlacementTask` moves the replicas. Runs on the meta leader.
  */
 export class DeadNodeTask extends PeriodicTask {
   readonly #parts: DeadNodeTaskParts;
@@ -47,6 +48,7 @@ export class DeadNodeTask extends PeriodicTask {
       if (node.isLost) continue;
       const nowMs = time.majorityMs;
       const { id, isDead, maintenanceUntilMs } = node;
+      if (nowMs !== undefined) await this.#limitProbation(node, nowMs);
       if (
         nowMs !== undefined &&
         maintenanceUntilMs !== undefined &&
@@ -66,6 +68,20 @@ export class DeadNodeTask extends PeriodicTask {
   async #endMaintenance(node: NodeId, ifUntilMs: number): Promise<void> {
     if (await this.#write({ kind: "endMaintenance", node, ifUntilMs }))
       this.#parts.logger.info("the maintenance of a node has expired", { node });
+  }
+
+  /** A probation that ends far beyond its length began before the clocks were set back, or the setting was lowered. */
+  async #limitProbation({ id: node, probation }: NodeRecord, nowMs: number): Promise<void> {
+    const { state, options, logger } = this.#parts;
+    if (probation === undefined || probation.returns <= 1 || !supports(state, "shortenedProbations")) return;
+    // The setting 0 turns the marking of dead nodes off, and says nothing about the length.
+    const lengthMs = probationMs(probation.returns, options.deadNodeAfterMs) || MAX_PROBATION_MS;
+    if (probation.untilMs - nowMs <= 2 * lengthMs) return;
+    if (await this.#write({ kind: "shortenProbation", node, untilMs: nowMs + lengthMs }))
+      logger.info("shortened a probation, because the clocks were set back or dead_node_after_ms was lowered", {
+        node,
+        probationMs: lengthMs,
+      });
   }
 
   async #markAlive({ id: node, probation: previous }: NodeRecord, nowMs: number): Promise<void> {
@@ -106,6 +122,13 @@ export function replacementObstacle(node: NodeRecord, state: MetaState, absences
 }
 
 function nextProbation(previous: Probation | undefined, nowMs: number, deadNodeAfterMs: number): Probation {
-  const returns = previous === undefined || nowMs - previous.untilMs > FORGET_RETURNS_MS ? 1 : previous.returns + 1;
+  if (previous === undefined || nowMs - previous.untilMs > FORGET_RETURNS_MS) return { returns: 1, untilMs: nowMs };
+  const returns = previous.returns + 1;
   return { returns, untilMs: nowMs + probationMs(returns, deadNodeAfterMs) };
+}
+
+/** The probation doubles with each return, so it soon outlasts the uptime of a node that keeps failing. */
+function probationMs(returns: number, deadNodeAfterMs: number): number {
+  const factor = Math.min(2 ** (returns - 1), MAX_PROBATION_MS);
+  return Math.min(deadNodeAfterMs * factor, MAX_PROBATION_MS);
 }

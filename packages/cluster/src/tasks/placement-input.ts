@@ -2,7 +2,7 @@ import { trashBytesIn } from "../base/status.ts";
 /* Derives the planner's input from the cluster plan and the nodes' statuses: the size of each group, and each node's room. */
 
 import { type NodeId, supports } from "@ringtide/common";
-import { type DataGroupPlan, isInLeaderSite, type NodeRecord } from "../base/members.ts";
+import { type DataGroupPlan, isInLeaderSite, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { placeOf } from "../base/spread.ts";
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "../base/status.ts";
 import { roomiest } from "../disks/balance.ts";
@@ -19,8 +19,8 @@ export interface PlannedCluster {
   readonly replicas: number;
   readonly leaderSites?: readonly string[];
   readonly clusterVersion?: number;
-  /** Without it, every probation counts as over. */
-  readonly isOnProbation?: (node: NodeRecord) => boolean;
+  /** The cluster time. Without it, every probation counts as over. */
+  readonly nowMs?: number;
   readonly groups: readonly PlannedGroup[];
 }
 
@@ -79,6 +79,7 @@ export function placementInput(
   const isAnyOffline = groups.some(({ isOffline }) => isOffline);
   const unknown = new Set(isAnyLarge ? nodesOfUnknownLoad(measured) : []);
   const incoming = incomingOf(measured, statuses);
+  const { nowMs = Number.POSITIVE_INFINITY } = cluster;
   const nodes = cluster.nodes.map((node): PlaceableNode => {
     const status = statuses.get(node.id);
     const isLeaving = node.isLeaving === true || node.isLost === true;
@@ -89,7 +90,7 @@ export function placementInput(
       isOpen: !isLeaving && node.isDead !== true && status?.diskLevel === 0,
       refusedGroups: status?.spaceShortages?.map(({ group }) => group) ?? [],
       isDown: status === undefined,
-      isUnreliable: node.maintenanceUntilMs !== undefined || cluster.isOnProbation?.(node) === true,
+      isUnreliable: node.maintenanceUntilMs !== undefined || isOnProbation(node, nowMs),
       place: placeOf(node),
       isInLeaderSite: isInLeaderSite(node, cluster.leaderSites),
       weight: node.weight ?? 1,

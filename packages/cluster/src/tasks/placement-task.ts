@@ -1,5 +1,5 @@
 import { groupName, type NodeId, supports } from "@ringtide/common";
-import { areSame, type DataGroupPlan, holdersOf, type NodeRecord } from "../base/members.ts";
+import { areSame, type DataGroupPlan, holdersOf, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { Unchanged } from "../base/unchanged.ts";
@@ -17,7 +17,7 @@ interface PlacementTaskParts extends TaskPorts {
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
-  readonly absences: Pick<Absences, "isSilent" | "areTooManySilent" | "isOnProbation">;
+  readonly absences: Pick<Absences, "isSilent" | "areTooManySilent">;
   readonly diskLevelOf: (node: NodeId) => number | undefined;
   readonly time: Pick<ClusterTime, "nowMs">;
   readonly minGroupsPerNode: number;
@@ -47,8 +47,6 @@ export class PlacementTask extends PeriodicTask {
   #changedMs = Number.NEGATIVE_INFINITY;
   /** Tracks how long the number of pending splits has been unchanged. */
   readonly #splits: Unchanged;
-  readonly #isOnProbation = (node: NodeRecord): boolean =>
-    this.#parts.absences.isOnProbation(node, this.#parts.time.nowMs);
 
   constructor(parts: PlacementTaskParts) {
     super(parts, {
@@ -85,13 +83,13 @@ export class PlacementTask extends PeriodicTask {
 
   /** The plan, and what the heartbeats say about the nodes. */
   #inputs(): string {
-    const { state, absences, diskLevelOf } = this.#parts;
+    const { state, absences, diskLevelOf, time } = this.#parts;
     const { plan, table, clusterVersion } = state;
     const nodes = plan.nodes.map((node) => [
       node,
       absences.isSilent(node.id),
       diskLevelOf(node.id),
-      this.#isOnProbation(node),
+      isOnProbation(node, time.nowMs),
     ]);
     return JSON.stringify([clusterVersion, plan.replicas, plan.isPaused, plan.leaderSites, nodes, table.groups]);
   }
@@ -187,8 +185,8 @@ export class PlacementTask extends PeriodicTask {
   }
 
   #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly DueMove[] {
-    const { state } = this.#parts;
-    return duePlacements({ ...plannedCluster(state), isOnProbation: this.#isOnProbation }, statuses)
+    const { state, time } = this.#parts;
+    return duePlacements({ ...plannedCluster(state), nowMs: time.nowMs }, statuses)
       .map((placement) => ({ placement, plan: state.table.plan(placement.group) as DataGroupPlan }))
       .filter((move) => !this.#isPostponed(move));
   }
@@ -201,7 +199,7 @@ export class PlacementTask extends PeriodicTask {
 
   /** Only automatic moves are postponed, and not those for a removal or a new replication factor. */
   #isPostponed(move: DueMove): boolean {
-    const { state, absences } = this.#parts;
+    const { state, absences, time } = this.#parts;
     const before = move.plan.members;
     const after = move.placement.members;
     const dropped = this.#dropped(move);
@@ -211,7 +209,7 @@ export class PlacementTask extends PeriodicTask {
     // A replica on an unreliable node is better than one on a dead node.
     if (dropped.some(({ isDead }) => isDead)) return false;
     const added = state.members.filter(({ id }) => after.includes(id) && !before.includes(id));
-    return added.some(this.#isOnProbation);
+    return added.some((node) => isOnProbation(node, time.nowMs));
   }
 }
 

@@ -3,7 +3,6 @@ import { type Clock, dataGroup, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { isOnProbation } from "../../src/base/members.ts";
 import type { NodeStatus } from "../../src/base/status.ts";
 import { ClusterPlan } from "../../src/meta/cluster-plan.ts";
 import type { PlanCommand } from "../../src/meta/plan-command.ts";
@@ -60,11 +59,7 @@ function taskOf(
         nodes.map((id) => [id, { diskLevel: diskLevel(id), replicas: replicas(id) } as unknown as NodeStatus]),
       );
     },
-    absences: {
-      isSilent: (node) => !nodes.includes(node),
-      areTooManySilent: false,
-      isOnProbation: (node, nowMs) => isOnProbation(node, nowMs, 600_000),
-    },
+    absences: { isSilent: (node) => !nodes.includes(node), areTooManySilent: false },
     diskLevelOf: diskLevel,
     time: { nowMs: 0 },
     minGroupsPerNode,

@@ -3,6 +3,7 @@
 import {
   duePlacements,
   hasMajority,
+  isOnProbation,
   type NodeRecord,
   plannedCluster,
   type RunningCluster,
@@ -42,7 +43,7 @@ function noticeOf(
   if (node.isDead) return { state: "dead", text: `node ${id} is dead: ${recoveryText(cluster, node, statuses, due)}` };
   if (statuses.get(id) === undefined && cluster.absences.isSilent(id))
     return { state: "silent", text: `node ${id} ${countdownText(cluster, node)}` };
-  if (probation === undefined || !cluster.absences.isOnProbation(node, nowMs)) return undefined;
+  if (probation === undefined || !isOnProbation(node, nowMs)) return undefined;
   const left = durationText(probation.untilMs - nowMs);
   return {
     state: "probation",

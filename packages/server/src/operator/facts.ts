@@ -42,8 +42,6 @@ export interface ClusterFacts extends PlannedCluster {
   readonly exportFeeds: readonly ChangeFeed[];
   readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
   readonly nowMs: number;
-  /** Required here, because reports must predict the moves that the meta leader will plan. */
-  readonly isOnProbation: NonNullable<PlannedCluster["isOnProbation"]>;
   readonly precision: Precision;
 }
 
@@ -90,7 +88,6 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     exportFeeds: feeds.filter(({ settings }) => settings.kind === "table"),
     ttls,
     nowMs: cluster.time.nowMs,
-    isOnProbation: (node) => cluster.absences.isOnProbation(node, cluster.time.nowMs),
     sources: Array.from(sources.values()),
     precision: cluster.record.precision,
   };

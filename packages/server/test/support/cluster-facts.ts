@@ -78,16 +78,7 @@ export function soundCluster(
     uuid: `uuid-${id}`,
     addresses: { host: "127.0.0.1", metaPort: 9000 + id, dataPort: 40000 + id, clientPort: 55560 + id },
   }));
-  const sync = {
-    copies: [],
-    sources: [],
-    exports: [],
-    exportFeeds: [],
-    ttls: [],
-    nowMs: 0,
-    isOnProbation: () => false,
-    precision: "ms",
-  } as const;
+  const sync = { copies: [], sources: [], exports: [], exportFeeds: [], ttls: [], nowMs: 0, precision: "ms" } as const;
   const facts = { nodes, groups: placed, replicas: 3, isPaused: false, isOpen: false, statuses, notices: [], ...sync };
   return { ...facts, earlier: statuses, ...plan };
 }
