@@ -51,7 +51,8 @@ async function* withEnds(
   }
 }
 
-function endsOf({ rows, times }: ColumnBatch, grid: WindowGrid): Column {
+/** Returns the last timestamp of the window of each row. */
+export function endsOf({ rows, times }: ColumnBatch, grid: WindowGrid): Column {
   if (times === undefined) return emptyColumn(DataType.INT64, rows);
   const values = new BigInt64Array(rows);
   let window = -1;

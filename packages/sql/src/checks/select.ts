@@ -13,7 +13,7 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "../ast/ast.ts";
-import { isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
+import { callsIn, isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
 import { isSingleNode } from "../grammar/operand.ts";
 import { Fault, quote, refuse } from "../grammar/tokens.ts";
@@ -25,7 +25,7 @@ import { withOverKeys } from "./over.ts";
 import { isFullPath, NEEDS_RELATIVE_PATH, withReferences } from "./references.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import { checkTagItems } from "./tag-groups.ts";
-import { seriesOutside, withoutAliases, withWindowEnds } from "./window-items.ts";
+import { namesWindowEnd, seriesOutside, WINDOW_END, withoutAliases, withWindowEnds } from "./window-items.ts";
 
 export interface CountClause<Kind> {
   readonly kind: Kind;
@@ -121,10 +121,11 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
   const tags = clause("groupByTags");
   if (tags !== undefined) checkTags(parts, tags);
   checkColumns(parts);
+  if (windows !== undefined && clause("groupByRows") === undefined) checkWindowEnds(items, clause);
   if (alignByDevice) checkAlignByDevice(parts);
   const disableAlign = clause("disableAlign");
   if (disableAlign !== undefined) checkDisableAlign(parts, disableAlign.place);
-  const orderBy = clause("orderBy")?.items;
+  const orderBy = orderItemsOf(parts, clause);
   return withOverKeys({
     kind: "select",
     last,
@@ -147,6 +148,32 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
 
 type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { readonly kind: Kind }> | undefined;
 
+/** Rejects the uses of `__endTime` in which the end of a time window is not known yet. */
+function checkWindowEnds(items: readonly SelectItem[], clause: ClauseOf): void {
+  const withoutNull = clause("withoutNull");
+  if (withoutNull?.columns.some(({ expression }) => namesWindowEnd(expression, items)))
+    refuse(withoutNull.place, `WITHOUT NULL cannot check ${WINDOW_END}, which is never null: name another column`);
+  const having = clause("having");
+  if (having === undefined) return;
+  const calls = callsIn(withoutAliases(having.condition, items));
+  if (!calls.some(({ typed }) => typed === WINDOW_END)) return;
+  const joinsResults =
+    (clause("groupByTime")?.levels ?? clause("groupByTags") ?? clause("alignByTags")) !== undefined ||
+    [...calls, ...items.flatMap(({ expression }) => callsIn(expression))].some(
+      (call) => call.function === "time_shift",
+    );
+  if (joinsResults) refuse(having.place, `with levels, tags or time_shift, HAVING cannot use ${WINDOW_END}: use time`);
+}
+
+/** The ends of time windows are added after sorting. They have the same order as the windows' times. */
+function orderItemsOf({ items }: SelectParts, clause: ClauseOf): readonly OrderItem[] | undefined {
+  const written = clause("orderBy")?.items;
+  if (clause("groupByTime") === undefined || clause("groupByRows") !== undefined) return written;
+  return written?.map((key) =>
+    namesWindowEnd(key.expression, items) ? { ...key, expression: { kind: "time" } } : key,
+  );
+}
+
 /** Returns the optional properties, omitting those whose clause is absent. */
 function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatement> {
   const groupByRows = clause("groupByRows")?.groupBy;
@@ -156,7 +183,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   const devices = clause("alignByDevice");
   const having = clause("having");
   const withoutNull = clause("withoutNull");
-  const orderBy = clause("orderBy")?.items;
+  const orderBy = orderItemsOf(parts, clause);
   const columnLimit = clause("columnLimit")?.count;
   const columnOffset = clause("columnOffset")?.count;
   return {

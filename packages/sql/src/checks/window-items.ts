@@ -14,6 +14,12 @@ export function withWindowEnds(items: readonly SelectItem[]): readonly SelectIte
   });
 }
 
+/** True if the expression names the selected `__endTime`, also by its alias. */
+export function namesWindowEnd(expression: Expression, items: readonly SelectItem[]): boolean {
+  const named = expression.kind === "series" ? items.find(({ alias }) => alias === expression.path.text) : undefined;
+  return named?.expression.kind === "call" && named.expression.typed === WINDOW_END;
+}
+
 /** Returns the series that are not inside an aggregate. */
 export function seriesOutside(expression: Expression): readonly PathText[] {
   if (expression.kind === "series") return [expression.path];
