@@ -53,7 +53,8 @@ export function oddMessages(random: SeededRandom): readonly Pick<Sent, "topic" |
     `{"${odd()}`,
     JSON.stringify({ [odd()]: odd(), time: odd() }),
     JSON.stringify({ device: `x${odd()}`, measurements: [odd()], values: [1] }),
-    JSON.stringify({ device: "root.secret.d", measurements: ["v"], values: [1] }),
+    // Without a timestamp, a retained message may be skipped as a replay before it is refused.
+    JSON.stringify({ device: "root.secret.d", timestamp: 1, measurements: ["v"], values: [1] }),
     "[".repeat(1 + random.below(10_000)),
     "",
     "1",
