@@ -154,6 +154,22 @@ it.each(seeds(amount(5, 100)))("any range, window and filter gets its part of th
   }
 });
 
+it.each([20, 48, 50, 52, 54])(
+  "the coordinator gets a reading that is just over 2^%i ticks after the range",
+  async (power) => {
+    const end = -10n - 2n ** BigInt(power);
+    const points = [end - 20n, -10n].map((time, at) => ({ time, value: 100 + at }));
+    const cluster = TestCluster.naive([{ ...seriesOf(0, []), points }], [PLANT]);
+    cluster.clusterVersion = 6;
+    cluster.computesHere = true;
+    const { values } = await ask(
+      cluster,
+      `SELECT consumption(kwh) FROM ${PLANT}.a.* WHERE time >= ${end - 10n} AND time < ${end}`,
+    );
+    expect(values[0]).toBeGreaterThan(0);
+  },
+);
+
 it.each([
   { value: 0, count: 16_383, total: 104 },
   { value: 0, count: 16_384, total: 4 },

@@ -37,7 +37,8 @@ export class Margins {
       (most, margins) => Math.max(most, Math.abs((margins[device]?.furthest ?? time) - time) || 0),
       0,
     );
-    return 2 ** Math.ceil(Math.log2(ticks + 1));
+    // Just above a large power of two, the logarithm is rounded to a whole number, so its ceiling would be too small.
+    return 2 ** (Math.floor(Math.log2(ticks + 1)) + 1);
   }
 }
 

@@ -58,7 +58,8 @@ export function faultyMeter(dice: Dice, { start, interval, readings, resetEvery 
     if (at >= defectEnd + CORRECT_READINGS && room > 0 && at % period > 0 && dice.chance(0.04)) {
       const [maxReadings, chosen] = dice.pick(DEFECTS);
       const isReplaced = resetEvery === undefined && dice.chance(0.08);
-      if (isReplaced) value = value > 5000 ? dice.pick([0, 150, value / 3]) : value + 1e6;
+      // The new value is no whole fraction of the old one, or a spike could look like the end of a dip.
+      if (isReplaced) value = value > 5000 ? dice.pick([0, 150, 0.4 * value]) : value + 1e6;
       defect = chosen;
       defectEnd = isReplaced ? at : at + 1 + dice.below(Math.min(maxReadings, room));
     }
