@@ -68,6 +68,7 @@ const OF_RINGTIDE: Readonly<Record<string, Rule>> = {
   "SHOW accepts a value on the left of a tag": ({ text, ours }) =>
     /^SHOW .*(?:WHERE|AND|OR) '(?:[^']|\\')*' = /s.test(text) && !/tag key/.test(ours.error ?? ""),
   "digits of a time below the precision are lost": isEqual,
+  "a lower bound is truncated to the precision": (each) => /time >= \d+500u/.test(each.text) && hasFewerRows(each, 1),
   "computed integers are exact only to 2^53": (each) =>
     (calls(each, / [-+*] |-"?\w|\b(sum|cumulative_sum|abs|mode)\(/i) || /fill\((linear|[-\d])/.test(each.text)) &&
     onlyIn(each, isRounded),
