@@ -98,14 +98,16 @@ describe("__endTime of time windows", () => {
     ["count(f1)", windows, "ALIGN BY DEVICE"],
     ["count(f1)", "WHERE time >= 0 AND time < 40 GROUP BY time(8ms)", ""],
   ] as const;
-  const JOINED = [
+  const MERGED = [
     ["count(f1)", `${windows}, LEVEL = 1`, ""],
-    ["count(f1)", `${windows}, TAGS(site)`, ""],
     ["count(f1)", windows, "ALIGN BY TAGS(site)"],
+  ] as const;
+  const JOINED = [
+    ["count(f1)", `${windows}, TAGS(site)`, ""],
     ["count(f1), time_shift(count(f1), 8ms)", windows, ""],
   ] as const;
 
-  it.each([...PLAIN, ...JOINED])("sorts %s %s %s", async (item, groupBy, align) => {
+  it.each([...PLAIN, ...MERGED, ...JOINED])("sorts %s %s %s", async (item, groupBy, align) => {
     expect(await endsOf(item, `${groupBy} ORDER BY e DESC LIMIT 2 ${align}`)).toEqual([39, 31]);
     await expect(endsOf(item, `${groupBy} WITHOUT NULL ANY(e) ${align}`)).rejects.toMatchObject({
       code: "SQL_SEMANTIC",
@@ -114,6 +116,11 @@ describe("__endTime of time windows", () => {
 
   it.each(PLAIN)("filters %s %s %s", async (item, groupBy, align) => {
     expect(await endsOf(item, `${groupBy} HAVING e > 20 ${align}`)).toEqual([23, 31, 39]);
+  });
+
+  it.each(MERGED)("is accepted in HAVING: %s %s %s", async (item, groupBy, align) => {
+    expect(await endsOf(item, `${groupBy} HAVING e < 8 ${align}`)).toEqual([7]);
+    expect(await endsOf(item, `${groupBy} HAVING time > 10 ${align}`)).toEqual([23, 31, 39]);
   });
 
   it.each(JOINED)("is refused in HAVING, which takes time instead: %s %s %s", async (item, groupBy, align) => {

@@ -158,11 +158,11 @@ function checkWindowEnds(items: readonly SelectItem[], clause: ClauseOf): void {
   const calls = callsIn(withoutAliases(having.condition, items));
   if (!calls.some(({ typed }) => typed === WINDOW_END)) return;
   const joinsResults =
-    (clause("groupByTime")?.levels ?? clause("groupByTags") ?? clause("alignByTags")) !== undefined ||
+    clause("groupByTags") !== undefined ||
     [...calls, ...items.flatMap(({ expression }) => callsIn(expression))].some(
       (call) => call.function === "time_shift",
     );
-  if (joinsResults) refuse(having.place, `with levels, tags or time_shift, HAVING cannot use ${WINDOW_END}: use time`);
+  if (joinsResults) refuse(having.place, `with GROUP BY TAGS or time_shift, HAVING cannot use ${WINDOW_END}: use time`);
 }
 
 /** The ends of time windows are added after sorting. They have the same order as the windows' times. */
