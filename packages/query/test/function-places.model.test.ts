@@ -18,7 +18,7 @@ import { STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
 import { wildSelect } from "@ringtide/testkit/sql-model/wild-selects";
 import { amount, isFull, SEED } from "@ringtide/testkit/testing";
 import { seriesTypeOf } from "@ringtide/tsfile";
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const DIALECTS: readonly DialectName[] = ["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"];
@@ -83,50 +83,6 @@ it("each function matches the model in each clause, or is refused where it is in
 it("__endTime with DISABLE ALIGN is refused", async () => {
   const sql = "SELECT __endTime, count(i1) FROM root.a.d1 GROUP BY SESSION(1ms) DISABLE ALIGN";
   await expect(cluster.rows(sql, "UTC", "iotdb-0.12")).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
-});
-
-describe("__endTime of time windows", () => {
-  const windows = "GROUP BY ([0, 40), 8ms)";
-  const endsOf = async (item: string, clauses: string) => {
-    const { rows } = await cluster.rows(`SELECT ${item}, __endTime AS e FROM root.a.d1 ${clauses}`);
-    return rows.map(({ values }) => Number(values.at(-1)));
-  };
-  const PLAIN = [
-    ["count(f1)", windows, ""],
-    ["count(atan(f1))", windows, ""],
-    ["count(locf(f1))", windows, ""],
-    ["count(f1)", windows, "ALIGN BY DEVICE"],
-    ["count(f1)", "WHERE time >= 0 AND time < 40 GROUP BY time(8ms)", ""],
-  ] as const;
-  const MERGED = [
-    ["count(f1)", `${windows}, LEVEL = 1`, ""],
-    ["count(f1)", windows, "ALIGN BY TAGS(site)"],
-  ] as const;
-  const JOINED = [
-    ["count(f1)", `${windows}, TAGS(site)`, ""],
-    ["count(f1), time_shift(count(f1), 8ms)", windows, ""],
-  ] as const;
-
-  it.each([...PLAIN, ...MERGED, ...JOINED])("sorts %s %s %s", async (item, groupBy, align) => {
-    expect(await endsOf(item, `${groupBy} ORDER BY e DESC LIMIT 2 ${align}`)).toEqual([39, 31]);
-    await expect(endsOf(item, `${groupBy} WITHOUT NULL ANY(e) ${align}`)).rejects.toMatchObject({
-      code: "SQL_SEMANTIC",
-    });
-  });
-
-  it.each(PLAIN)("filters %s %s %s", async (item, groupBy, align) => {
-    expect(await endsOf(item, `${groupBy} HAVING e > 20 ${align}`)).toEqual([23, 31, 39]);
-  });
-
-  it.each(MERGED)("is accepted in HAVING: %s %s %s", async (item, groupBy, align) => {
-    expect(await endsOf(item, `${groupBy} HAVING e < 8 ${align}`)).toEqual([7]);
-    expect(await endsOf(item, `${groupBy} HAVING time > 10 ${align}`)).toEqual([23, 31, 39]);
-  });
-
-  it.each(JOINED)("is refused in HAVING, which takes time instead: %s %s %s", async (item, groupBy, align) => {
-    await expect(endsOf(item, `${groupBy} HAVING e > 20 ${align}`)).rejects.toThrow("use time");
-    expect(await endsOf(item, `${groupBy} HAVING time > 10 ${align}`)).toEqual([23, 31, 39]);
-  });
 });
 
 it.each([

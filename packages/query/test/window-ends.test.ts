@@ -1,11 +1,12 @@
 import { DataType } from "@ringtide/tsfile";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const SERIES = ["d1", "d2"].map(
   (device): NaiveSeries => ({
     ...{ device: `root.a.${device}`, measurement: "s", type: DataType.INT32 },
+    tags: new Map([["site", "north"]]),
     points: [1, 2, 11].map((time) => ({ time: BigInt(time), value: time })),
   }),
 );
@@ -34,4 +35,66 @@ it.each([
 ])("__endTime is the last time of a window: %s", async (sql, expected) => {
   const { names, rows } = await TestCluster.naive(SERIES, ["root.a"], 2).rows(sql);
   expect([names.join(" "), ...rows.map(({ time, values }) => [time, ...values].join(" "))]).toEqual(expected);
+});
+
+describe("__endTime in the other clauses of time windows", () => {
+  const cluster = TestCluster.naive(SERIES, ["root.a"], 2);
+  const windows = "GROUP BY ([0, 38), 8ms)";
+  const endsOf = async (items: string, clauses: string) => {
+    const { rows } = await cluster.rows(`SELECT ${items}, __endTime AS e FROM root.a.d1 ${clauses}`);
+    return rows.map(({ values }) => Number(values.at(-1)));
+  };
+  const PLANS = [
+    ["count(s)", windows, ""],
+    ["count(atan(s))", windows, ""],
+    ["count(locf(s))", windows, ""],
+    ["count(s)", windows, "ALIGN BY DEVICE"],
+    ["count(s)", "WHERE time >= 0 AND time < 38 GROUP BY time(8ms)", ""],
+    ["count(s)", `${windows}, LEVEL = 1`, ""],
+    ["count(atan(s))", `${windows}, LEVEL = 1`, ""],
+    ["count(s)", windows, "ALIGN BY TAGS(site)"],
+    ["count(s)", `${windows}, TAGS(site)`, ""],
+    ["count(atan(s))", `${windows}, TAGS(site)`, ""],
+    ["count(s), time_shift(count(s), 8ms)", windows, ""],
+  ] as const;
+
+  it.each(PLANS)("sorts %s %s %s", async (items, groupBy, align) => {
+    const all = await endsOf(items, `${groupBy} ${align}`);
+    expect(await endsOf(items, `${groupBy} ORDER BY e DESC LIMIT 2 ${align}`)).toEqual(all.toReversed().slice(0, 2));
+  });
+
+  // The last row of the second window is at 11, and the later windows are empty.
+  it.each(PLANS)("filters %s %s %s", async (items, groupBy, align) => {
+    const all = await endsOf(items, `${groupBy} ${align}`);
+    expect(all.slice(0, 4)).toEqual([7, 15, 23, 31]);
+    const having = (condition: string, rest = "") => endsOf(items, `${groupBy} HAVING ${condition} ${rest} ${align}`);
+    expect(await having("e > 12")).toEqual(all.slice(1));
+    expect(await having("e > 12", "ORDER BY TIME DESC")).toEqual(all.slice(1).toReversed());
+    expect(await having("e = 15 AND count(s) = 1 AND e - time = 7")).toEqual([15]);
+    expect(await having("difference(e) = 8 AND time < 20")).toEqual([15, 23]);
+  });
+
+  it.each(PLANS)("cannot be aggregated, shifted or checked for null: %s %s %s", async (items, groupBy, align) => {
+    for (const clause of [
+      "WITHOUT NULL ANY(e)",
+      "HAVING max(e) > 12",
+      "HAVING time_shift(e, 8ms) > 12",
+      "HAVING locf(e) > 1",
+    ])
+      await expect(endsOf(items, `${groupBy} ${clause} ${align}`), clause).rejects.toMatchObject({
+        code: "SQL_SEMANTIC",
+      });
+  });
+
+  it("filters the windows of a subquery, and windows over a subquery", async () => {
+    const inner = `SELECT count(s) AS n, __endTime AS e FROM root.a.d1 ${windows} HAVING e > 12`;
+    const outer = `SELECT count(s) AS n, __endTime AS e FROM (SELECT s FROM root.a.d1) ${windows} HAVING e > 12`;
+    for (const sql of [`SELECT n, e FROM (${inner})`, outer]) {
+      const { rows } = await cluster.rows(sql);
+      expect(
+        rows.map(({ values }) => Number(values.at(-1))),
+        sql,
+      ).toEqual([15, 23, 31, 37]);
+    }
+  });
 });

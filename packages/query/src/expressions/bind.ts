@@ -1,7 +1,7 @@
 import { assert } from "@ringtide/common";
 import { completeParameters, type Expression } from "@ringtide/sql";
 import { DataType, type SeriesType } from "@ringtide/tsfile";
-import type { BoundExpression, Program } from "./bound.ts";
+import type { BoundExpression, Program, WindowEnds } from "./bound.ts";
 import { withFittingTypes } from "./missing.ts";
 import { isOperand, isTime } from "./operands.ts";
 import { programOf } from "./program.ts";
@@ -38,6 +38,7 @@ export function compiledFor<T>(
   expression: Expression,
   columns: OperandColumns,
   compile: (bound: BoundExpression) => T,
+  windowEnds?: WindowEnds,
 ): T {
   const left = columns.values();
   let isComplete = true;
@@ -51,7 +52,7 @@ export function compiledFor<T>(
       ? missing(column?.type)
       : ({ kind: "column", ...column } as const);
   };
-  const bound = bind(expression, { next, missing });
+  const bound = bind(expression, { next, missing, windowEnds });
   return compile(isComplete ? bound : withFittingTypes(bound));
 }
 
@@ -60,13 +61,16 @@ interface Leaves {
   readonly next: () => BoundExpression;
   /** Creates a leaf that is always null. */
   readonly missing: (type?: SeriesType) => BoundExpression;
+  readonly windowEnds: WindowEnds | undefined;
 }
 
 function bind(expression: Expression, leaves: Leaves): BoundExpression {
   if (isOperand(expression)) return leaves.next();
   switch (expression.kind) {
     case "time":
-      return { kind: "time" };
+      if (expression.isWindowEnd !== true) return { kind: "time" };
+      assert(leaves.windowEnds !== undefined, "the rows are time windows");
+      return { kind: "time", windowEnds: leaves.windowEnds };
     case "constant":
       assert(!isTime(expression.value), "time expressions are resolved");
       return expression.value.kind === "null" ? leaves.missing() : { kind: "constant", value: expression.value };

@@ -2,11 +2,14 @@ import type { FunctionName, Literal } from "@ringtide/sql";
 import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
 import type { Work } from "../work.ts";
 
+/** Returns the last timestamp of the time window of each row. */
+export type WindowEnds = (batch: ColumnBatch) => Column;
+
 /** An expression bound to batch columns: names are resolved to indexes, and all types are known. */
 export type BoundExpression =
   | { readonly kind: "constant"; readonly value: Literal }
-  /** The row's timestamp. */
-  | { readonly kind: "time" }
+  /** The row's timestamp, or with `windowEnds` the end of its time window. */
+  | { readonly kind: "time"; readonly windowEnds?: WindowEnds }
   /** `name` is used in error messages. */
   | { readonly kind: "column"; readonly at: number; readonly type: SeriesType; readonly name: string }
   /** A series that does not exist, and is null in every row. */

@@ -95,8 +95,10 @@ class ProgramBuilder {
     switch (leaf.kind) {
       case "constant":
         return this.#constant(typeOfLiteral(leaf.value), leaf.value);
-      case "time":
-        return this.#slot("time", () => ({ type: DataType.INT64, name: "time", read: timeColumn }));
+      case "time": {
+        const name = leaf.windowEnds === undefined ? "time" : "__endTime";
+        return this.#slot(name, () => ({ type: DataType.INT64, name, read: leaf.windowEnds ?? timeColumn }));
+      }
       case "missing": {
         const { type } = leaf;
         return this.#slot(`missing ${type}`, () => ({

@@ -35,7 +35,6 @@ import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
 import { Episodes, keyPlaces, ValueGroups } from "./value-groups.ts";
-import { endsOf } from "./window-ends.ts";
 import { windowGrid, windowsOrRange } from "./window-grid.ts";
 
 /* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
@@ -44,8 +43,8 @@ import { windowGrid, windowsOrRange } from "./window-grid.ts";
 export interface Output {
   readonly column: RowColumn;
   readonly call: AggregateCall;
-  /** If set, the end of each episode or time window replaces the result of the call. */
-  readonly isWindowEnd?: true;
+  /** If set, the end of each episode replaces the result of the call. */
+  readonly isEpisodeEnd?: true;
 }
 
 /** What one call aggregates: a column, or a combination of columns. */
@@ -92,8 +91,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
       };
       const call = { name, inputs, parameters, type };
       if (role === "end" && step.windows?.kind === "episode")
-        return { column: { ...column, type: SeriesType.TIMESTAMP }, call, isWindowEnd: true };
-      if (role === "end" && !isDataDriven(step.windows)) return { column, call, isWindowEnd: true };
+        return { column: { ...column, type: SeriesType.TIMESTAMP }, call, isEpisodeEnd: true };
       // count_time(*) counts the rows of all series together, so none of them is its source.
       const hasOwnSource = name === "count_time" && step.isSparse !== true;
       return { column: hasOwnSource ? { ...column, source: key } : column, call };
@@ -115,14 +113,10 @@ function computeOutputs(rows: Rows, outputs: readonly Output[], windows: Windows
   const calls = outputs.map(({ call }) => call);
   const types = rows.columns.map(({ type }) => type);
   const accumulators = new Accumulators(calls, types, (bytes, advice) => run.budget.reserve(bytes, advice));
-  const hasEnds = outputs.some(({ isWindowEnd }) => isWindowEnd);
-  const grid = hasEnds && !isDataDriven(windows.windows) ? windows.windows && windowGrid(windows.windows) : undefined;
   const finish = ({ batch, cells }: CompleteCells): readonly PartitionedBatch[] => {
     const all = { ...batch, columns: accumulators.finish(cells) };
-    if (hasEnds) {
-      const ends = windowing instanceof Episodes ? windowing.endsOf(cells) : grid && endsOf(all, grid);
-      all.columns = all.columns.map((column, at) => (outputs[at]?.isWindowEnd ? (ends ?? column) : column));
-    }
+    if (windowing instanceof Episodes)
+      all.columns = all.columns.map((column, at) => (outputs[at]?.isEpisodeEnd ? windowing.endsOf(cells) : column));
     const result = batch.series === undefined ? all : withoutMissingSeries(all, columns, run.source);
     return result.rows === 0 ? [] : [result];
   };

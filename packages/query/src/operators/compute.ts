@@ -4,7 +4,7 @@ import { type Column, type ColumnBatch, columnAt, emptyColumn, SeriesType } from
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { withNulls } from "../columns.ts";
 import { compiledFor } from "../expressions/bind.ts";
-import type { Program } from "../expressions/bound.ts";
+import type { BoundExpression, Program, WindowEnds } from "../expressions/bound.ts";
 import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choice-calls.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { followsFirstSeries, isSingleName } from "../expressions/held.ts";
@@ -24,6 +24,7 @@ import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./fil
 import { combinationsByDevice, missingColumn, type ReadColumn, withFirstSeries } from "./held/combinations.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
+import { windowEndsOf } from "./window-ends.ts";
 
 /** Receives the input rows that pass the condition, and returns the same rows. */
 export type InputObserver = (
@@ -160,11 +161,16 @@ interface ComputedColumns {
 async function columnsOfItems(
   columns: readonly RowColumn[],
   items: readonly ComputedItem[],
-  { budget, pacer, source }: Pick<StepContext, "budget" | "pacer"> & { readonly source: Pick<Source, "answers"> },
+  {
+    budget,
+    pacer,
+    source,
+  }: Pick<StepContext, "budget" | "pacer"> & { readonly source: Pick<Source, "answers" | "windows"> },
   heldFilter?: number,
 ): Promise<ComputedColumns> {
   const read = columns.map((column, at): ReadColumn => ({ ...column, at }));
   const ofItems = Map.groupBy(read, ({ item }) => item);
+  const windowEnds = source.windows && windowEndsOf(source.windows);
   const calls: ChoiceCall[] = [];
   const computed: ComputedColumn[] = [];
   for (const [number, item] of items.entries()) {
@@ -180,6 +186,7 @@ async function columnsOfItems(
       const made = computedColumn(item, number, combination, {
         firstPlace: read.length + calls.length,
         style: source.answers,
+        windowEnds,
         points: item.isOnlyAtPoints === true ? ofItems.get(POINT_ITEM)?.[0] : undefined,
       });
       computed.push(made);
@@ -246,6 +253,7 @@ interface ColumnOptions {
   /** The position of the next column that a choice call adds. */
   readonly firstPlace: number;
   readonly style: NameStyle;
+  readonly windowEnds: WindowEnds | undefined;
   /** If set, the result is null where this column is false. */
   readonly points: ReadColumn | undefined;
 }
@@ -254,20 +262,21 @@ function computedColumn(
   { expression, alias, isHidden, typeIfMissing }: ComputedItem,
   item: number,
   { operands, prefix, needsFirstOperand }: Combination,
-  { firstPlace, style, points }: ColumnOptions,
+  { firstPlace, style, windowEnds, points }: ColumnOptions,
 ): ComputedColumn & { readonly calls: readonly ChoiceCall[] } {
   const typed = operands.map((operand) => {
     const isOther = operand.isMissing === true && typeIfMissing !== undefined;
     return isOther ? { ...operand, type: SeriesType[typeIfMissing] } : operand;
   });
-  const compiled = compiledFor(expression, typed, (bound) => {
+  const compile = (bound: BoundExpression) => {
     // A function of a missing series is missing too, and as a condition it must be BOOLEAN.
     const isCondition = bound.kind === "missing" && typeIfMissing === "BOOLEAN";
     const { rest, calls } = withoutChoices(isCondition ? { ...bound, type: SeriesType.BOOLEAN } : bound, firstPlace);
     const program = points === undefined ? programOf(rest) : onlyAtPoints(programOf(rest), points.at);
     const reads = points === undefined ? columnsIn(rest) : [...columnsIn(rest), points.at];
     return { program, reads, calls, isMissing: rest.kind === "missing" };
-  });
+  };
+  const compiled = compiledFor(expression, typed, compile, windowEnds);
   const key = nameOf(
     expression,
     operands.map(({ name }) => name),

@@ -1,8 +1,10 @@
 import { firstWhere } from "@ringtide/common";
 import type { SelectItem, SelectStatement } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, emptyColumn, timeAt } from "@ringtide/tsfile";
+import type { WindowEnds } from "../expressions/bound.ts";
 import { type RowColumn, type Rows, type Source, WHOLE } from "../model.ts";
 import { withColumns } from "../partitions.ts";
+import type { WindowSpec } from "../window-spec.ts";
 import { type WindowGrid, windowGrid } from "./window-grid.ts";
 
 /** True for `__endTime`. In data-driven windows it is a row's timestamp, and is computed like any aggregate. */
@@ -36,23 +38,27 @@ export function addWindowEnds(
     const name = one.alias ?? "__endTime";
     return { name, key: name, type: DataType.INT64, item: WHOLE, aggregate: undefined };
   });
-  return { ...rows, columns, batches: withEnds(rows.batches, order, windowGrid(windows)) };
+  return { ...rows, columns, batches: withEnds(rows.batches, order, windowEndsOf(windows)) };
 }
 
 async function* withEnds(
   batches: AsyncIterable<ColumnBatch>,
   order: readonly (number | SelectItem)[],
-  grid: WindowGrid,
+  windowEnds: WindowEnds,
 ): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
-    const ends = endsOf(batch, grid);
+    const ends = windowEnds(batch);
     const columns = order.map((one) => (typeof one === "number" ? (batch.columns[one] as Column) : ends));
     yield withColumns(batch, columns);
   }
 }
 
-/** Returns the last timestamp of the window of each row. */
-export function endsOf({ rows, times }: ColumnBatch, grid: WindowGrid): Column {
+export function windowEndsOf(windows: WindowSpec): WindowEnds {
+  const grid = windowGrid(windows);
+  return (batch) => endsOf(batch, grid);
+}
+
+function endsOf({ rows, times }: ColumnBatch, grid: WindowGrid): Column {
   if (times === undefined) return emptyColumn(DataType.INT64, rows);
   const values = new BigInt64Array(rows);
   let window = -1;

@@ -113,7 +113,8 @@ export interface Holding {
 
 export type Expression =
   | { readonly kind: "constant"; readonly value: Literal | TimeExpression }
-  | { readonly kind: "time" }
+  /** The row's timestamp. With `isWindowEnd`, the last timestamp of the time window that the row stands for. */
+  | { readonly kind: "time"; readonly isWindowEnd?: true }
   /** A suffix path (`s1`, `d1.s1`), which is appended to each FROM prefix, or in WHERE a full path from root. */
   | { readonly kind: "series"; readonly path: PathText }
   | Call;

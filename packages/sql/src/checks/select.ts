@@ -13,7 +13,7 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "../ast/ast.ts";
-import { callsIn, isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
+import { isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
 import { isSingleNode } from "../grammar/operand.ts";
 import { Fault, quote, refuse } from "../grammar/tokens.ts";
@@ -25,7 +25,15 @@ import { withOverKeys } from "./over.ts";
 import { isFullPath, NEEDS_RELATIVE_PATH, withReferences } from "./references.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import { checkTagItems } from "./tag-groups.ts";
-import { namesWindowEnd, seriesOutside, WINDOW_END, withoutAliases, withWindowEnds } from "./window-items.ts";
+import {
+  namesWindowEnd,
+  seriesOutside,
+  WINDOW_END,
+  withEndsAsTimes,
+  withEndsOfTimeWindows,
+  withoutAliases,
+  withWindowEnds,
+} from "./window-items.ts";
 
 export interface CountClause<Kind> {
   readonly kind: Kind;
@@ -121,11 +129,12 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
   const tags = clause("groupByTags");
   if (tags !== undefined) checkTags(parts, tags);
   checkColumns(parts);
-  if (windows !== undefined && clause("groupByRows") === undefined) checkWindowEnds(items, clause);
+  if (hasTimeWindows(clause)) checkWithoutNull(items, clause);
   if (alignByDevice) checkAlignByDevice(parts);
   const disableAlign = clause("disableAlign");
   if (disableAlign !== undefined) checkDisableAlign(parts, disableAlign.place);
-  const orderBy = orderItemsOf(parts, clause);
+  const keys = clause("orderBy")?.items;
+  const orderBy = keys !== undefined && hasTimeWindows(clause) ? withEndsAsTimes(keys, items) : keys;
   return withOverKeys({
     kind: "select",
     last,
@@ -138,7 +147,7 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
     fill: checkedFill(clause("fill")?.items ?? []),
     alignByDevice,
     // Spreading objects is comparatively slow, and most statements have no clauses.
-    ...(clauses.length === 0 ? undefined : rareParts(parts, clause)),
+    ...(clauses.length === 0 ? undefined : rareParts(parts, clause, orderBy)),
     ...(newerSyntax === undefined ? undefined : { newerSyntax }),
     descending: !last && orderBy !== undefined && isDescending(orderBy, alignByDevice),
     limit: clause("limit")?.count,
@@ -148,34 +157,23 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
 
 type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { readonly kind: Kind }> | undefined;
 
-/** Rejects the uses of `__endTime` in which the end of a time window is not known yet. */
-function checkWindowEnds(items: readonly SelectItem[], clause: ClauseOf): void {
+/** True if each result row is a time window, whose end is known without reading rows. */
+function hasTimeWindows(clause: ClauseOf): boolean {
+  return clause("groupByTime") !== undefined && clause("groupByRows") === undefined;
+}
+
+function checkWithoutNull(items: readonly SelectItem[], clause: ClauseOf): void {
   const withoutNull = clause("withoutNull");
   if (withoutNull?.columns.some(({ expression }) => namesWindowEnd(expression, items)))
     refuse(withoutNull.place, `WITHOUT NULL cannot check ${WINDOW_END}, which is never null: name another column`);
-  const having = clause("having");
-  if (having === undefined) return;
-  const calls = callsIn(withoutAliases(having.condition, items));
-  if (!calls.some(({ typed }) => typed === WINDOW_END)) return;
-  const joinsResults =
-    clause("groupByTags") !== undefined ||
-    [...calls, ...items.flatMap(({ expression }) => callsIn(expression))].some(
-      (call) => call.function === "time_shift",
-    );
-  if (joinsResults) refuse(having.place, `with GROUP BY TAGS or time_shift, HAVING cannot use ${WINDOW_END}: use time`);
-}
-
-/** The ends of time windows are added after sorting. They have the same order as the windows' times. */
-function orderItemsOf({ items }: SelectParts, clause: ClauseOf): readonly OrderItem[] | undefined {
-  const written = clause("orderBy")?.items;
-  if (clause("groupByTime") === undefined || clause("groupByRows") !== undefined) return written;
-  return written?.map((key) =>
-    namesWindowEnd(key.expression, items) ? { ...key, expression: { kind: "time" } } : key,
-  );
 }
 
 /** Returns the optional properties, omitting those whose clause is absent. */
-function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatement> {
+function rareParts(
+  parts: SelectParts,
+  clause: ClauseOf,
+  orderBy: readonly OrderItem[] | undefined,
+): Partial<SelectStatement> {
   const groupByRows = clause("groupByRows")?.groupBy;
   const groupByClock = clause("groupByTime")?.clock;
   const groupByTags = clause("groupByTags")?.keys;
@@ -183,7 +181,6 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   const devices = clause("alignByDevice");
   const having = clause("having");
   const withoutNull = clause("withoutNull");
-  const orderBy = orderItemsOf(parts, clause);
   const columnLimit = clause("columnLimit")?.count;
   const columnOffset = clause("columnOffset")?.count;
   return {
@@ -193,7 +190,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
     ...(keys !== undefined && { alignByTags: { keys } }),
     ...(parts.pathKeys !== undefined && { pathKeys: parts.pathKeys }),
     ...(devices?.rowMarker !== undefined && { rowMarker: checkedRowMarker(parts, devices.rowMarker, devices.place) }),
-    ...(having !== undefined && { having: checkedHaving(parts, having) }),
+    ...(having !== undefined && { having: checkedHaving(parts, having, hasTimeWindows(clause)) }),
     ...(withoutNull !== undefined && {
       withoutNull: { quantifier: withoutNull.quantifier, columns: withoutNull.columns },
     }),
@@ -326,7 +323,11 @@ function checkColumns({ items, clauses, pathKeys }: SelectParts): void {
 }
 
 /** HAVING filters aggregated rows, and may refer to aggregates by their aliases. */
-function checkedHaving({ items }: SelectParts, { condition, place }: Extract<Clause, { kind: "having" }>): Expression {
+function checkedHaving(
+  { items }: SelectParts,
+  { condition, place }: Extract<Clause, { kind: "having" }>,
+  isOfTimeWindows: boolean,
+): Expression {
   const having = withoutAliases(condition, items);
   const [series] = seriesOutside(having);
   if (series !== undefined)
@@ -336,7 +337,7 @@ function checkedHaving({ items }: SelectParts, { condition, place }: Extract<Cla
     );
   checkRows([{ expression: having }]);
   if (!items.some(isAggregated)) refuse(place, "HAVING needs aggregates such as avg(s1) in SELECT");
-  return having;
+  return isOfTimeWindows ? withEndsOfTimeWindows(having) : having;
 }
 
 function checkDisableAlign({ items, clauses }: SelectParts, place: Place): void {

@@ -1,4 +1,4 @@
-import type { Expression, PathText, SelectItem } from "../ast/ast.ts";
+import type { Expression, OrderItem, PathText, SelectItem } from "../ast/ast.ts";
 import { callOf, seriesIn } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
 import { isAggregate } from "../catalogue/functions.ts";
@@ -18,6 +18,18 @@ export function withWindowEnds(items: readonly SelectItem[]): readonly SelectIte
 export function namesWindowEnd(expression: Expression, items: readonly SelectItem[]): boolean {
   const named = expression.kind === "series" ? items.find(({ alias }) => alias === expression.path.text) : undefined;
   return named?.expression.kind === "call" && named.expression.typed === WINDOW_END;
+}
+
+/** Sorts by time instead of `__endTime`. The ends of time windows are added after sorting, and have the same order. */
+export function withEndsAsTimes(keys: readonly OrderItem[], items: readonly SelectItem[]): readonly OrderItem[] {
+  return keys.map((key) => (namesWindowEnd(key.expression, items) ? { ...key, expression: { kind: "time" } } : key));
+}
+
+/** Derives `__endTime` from the time of each window. As an aggregate, it would be the time of the window's last row. */
+export function withEndsOfTimeWindows(condition: Expression): Expression {
+  if (condition.kind !== "call") return condition;
+  if (condition.typed === WINDOW_END) return { kind: "time", isWindowEnd: true };
+  return { ...condition, inputs: condition.inputs.map(withEndsOfTimeWindows) };
 }
 
 /** Returns the series that are not inside an aggregate. */
