@@ -33,6 +33,8 @@ const DEATH_MS: Readonly<Record<Occasion, number>> = {
   move: 60_000,
 };
 const ATTEMPTS = 5;
+/** A leader without a quorum steps down within two maximum election timeouts. Nodes can restart faster than that. */
+const STEP_DOWN_MS = 3 * Number(SHORT_ELECTIONS["election_timeout_max_ms"]);
 const TORN_WRITE: Target = { name: "log.segment.write.partial", occasion: "load", hit: 1 };
 const FLUSH_EVERY_MS = 400;
 /** Enough entries to make the meta group write a checkpoint. */
@@ -182,8 +184,11 @@ class KillRun {
       // One other node may lead no group at the moment. Restarting both also costs this node's groups their quorum,
       // which forces elections there too.
       if (target.occasion === "election")
-        await Promise.all(this.#cluster.nodes.filter((each) => each !== node).map((each) => this.#takeAway(each)));
-      if (target.occasion === "balance") await this.#takeAway(node);
+        await this.#takeAway(
+          this.#cluster.nodes.filter((each) => each !== node),
+          STEP_DOWN_MS,
+        );
+      if (target.occasion === "balance") await this.#takeAway([node], 0);
       if (target.name.startsWith("kv.meta")) this.#chores.changeMeta();
       await Promise.race(armed.map((each) => endsWithin(each, DEATH_MS[target.occasion])));
       const dead = armed.filter((each) => !each.isRunning);
@@ -207,10 +212,11 @@ class KillRun {
     }
   }
 
-  /** Restarts a node. Meanwhile its groups elect other leaders, which later hand leadership back. */
-  async #takeAway(node: NodeProcess): Promise<void> {
-    await node.kill();
-    node.start();
+  /** Restarts nodes. Meanwhile their groups elect other leaders, which later hand leadership back. */
+  async #takeAway(nodes: readonly NodeProcess[], downtimeMs: number): Promise<void> {
+    await Promise.all(nodes.map((node) => node.kill()));
+    await pause(downtimeMs);
+    for (const node of nodes) node.start();
   }
 
   /**
