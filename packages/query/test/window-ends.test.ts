@@ -6,7 +6,10 @@ import { TestCluster } from "./support/test-cluster.ts";
 const SERIES = ["d1", "d2"].map(
   (device): NaiveSeries => ({
     ...{ device: `root.a.${device}`, measurement: "s", type: DataType.INT32 },
-    tags: new Map([["site", "north"]]),
+    tags: new Map([
+      ["site", "north"],
+      ["name", device],
+    ]),
     points: [1, 2, 11].map((time) => ({ time: BigInt(time), value: time })),
   }),
 );
@@ -61,6 +64,22 @@ describe("__endTime in the other clauses of time windows", () => {
   it.each(PLANS)("sorts %s %s %s", async (items, groupBy, align) => {
     const all = await endsOf(items, `${groupBy} ${align}`);
     expect(await endsOf(items, `${groupBy} ORDER BY e DESC LIMIT 2 ${align}`)).toEqual(all.toReversed().slice(0, 2));
+  });
+
+  const OF_RANGES = PLANS.filter(([, groupBy]) => groupBy.startsWith(windows));
+  it.each(OF_RANGES)("sorts windows with the same end by the next key: %s %s %s", async (items, groupBy, align) => {
+    const overlapping = groupBy.replace("[0, 38), 8ms", "[0, 38), 40ms, 8ms");
+    const timesOf = async (keys: string) => {
+      const sql = `SELECT ${items}, __endTime AS e FROM root.a.d1 ${overlapping} ORDER BY ${keys} ${align}`;
+      return (await cluster.rows(sql)).rows.map(({ time }) => Number(time));
+    };
+    expect((await timesOf("e DESC")).slice(0, 2)).toEqual([0, 8]);
+    expect((await timesOf("e, time DESC")).slice(-2)).toEqual([8, 0]);
+  });
+
+  it.each(["ALIGN BY DEVICE", "ALIGN BY TAGS(name)"])("sorts across devices with %s", async (align) => {
+    const sql = `SELECT count(s), __endTime AS e FROM root.a.* ${windows} ORDER BY e LIMIT 3 ${align}`;
+    expect((await cluster.rows(sql)).rows.map(({ values }) => Number(values.at(-1)))).toEqual([7, 7, 15]);
   });
 
   // The last row of the second window is at 11, and the later windows are empty.

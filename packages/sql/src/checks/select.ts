@@ -28,8 +28,8 @@ import { checkTagItems } from "./tag-groups.ts";
 import {
   namesWindowEnd,
   seriesOutside,
+  sortedByEnds,
   WINDOW_END,
-  withEndsAsTimes,
   withEndsOfTimeWindows,
   withoutAliases,
   withWindowEnds,
@@ -134,7 +134,7 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
   const disableAlign = clause("disableAlign");
   if (disableAlign !== undefined) checkDisableAlign(parts, disableAlign.place);
   const keys = clause("orderBy")?.items;
-  const orderBy = keys !== undefined && hasTimeWindows(clause) ? withEndsAsTimes(keys, items) : keys;
+  const orderBy = keys !== undefined && hasTimeWindows(clause) ? sortedByEnds(keys, items) : keys;
   return withOverKeys({
     kind: "select",
     last,

@@ -20,15 +20,19 @@ export function namesWindowEnd(expression: Expression, items: readonly SelectIte
   return named?.expression.kind === "call" && named.expression.typed === WINDOW_END;
 }
 
-/** Sorts by time instead of `__endTime`. The ends of time windows are added after sorting, and have the same order. */
-export function withEndsAsTimes(keys: readonly OrderItem[], items: readonly SelectItem[]): readonly OrderItem[] {
-  return keys.map((key) => (namesWindowEnd(key.expression, items) ? { ...key, expression: { kind: "time" } } : key));
+/** The end of a time window is derived from its time. As an aggregate, it would be the time of the window's last row. */
+const END_OF_TIME_WINDOW: Expression = { kind: "time", isWindowEnd: true };
+
+/** Rewrites the sort keys that name `__endTime`. The cast keeps them from being planned as ORDER BY TIME. */
+export function sortedByEnds(keys: readonly OrderItem[], items: readonly SelectItem[]): readonly OrderItem[] {
+  const expression = { ...callOf("cast", [END_OF_TIME_WINDOW]), parameters: new Map([["type", "INT64"]]) };
+  return keys.map((key) => (namesWindowEnd(key.expression, items) ? { ...key, expression } : key));
 }
 
-/** Derives `__endTime` from the time of each window. As an aggregate, it would be the time of the window's last row. */
+/** Rewrites `__endTime` in a condition on time windows. */
 export function withEndsOfTimeWindows(condition: Expression): Expression {
   if (condition.kind !== "call") return condition;
-  if (condition.typed === WINDOW_END) return { kind: "time", isWindowEnd: true };
+  if (condition.typed === WINDOW_END) return END_OF_TIME_WINDOW;
   return { ...condition, inputs: condition.inputs.map(withEndsOfTimeWindows) };
 }
 
