@@ -177,6 +177,7 @@ export interface SourcedColumn extends ResultColumn {
 }
 
 export interface Received {
+  /** A group counts once, however many requests it has received. */
   readonly groups: number;
   readonly series: number;
   readonly bytes: number;

@@ -219,6 +219,18 @@ it("GROUP BY TAGS continues after groups have split", async () => {
   expect(await collect(result)).toEqual((await current.rows(IN_PASSES)).rows);
 });
 
+it.each([
+  BY_HOST,
+  BY_LEVEL,
+  `SELECT count(*) ${FROM} GROUP BY TAGS(host, hots)`,
+  `SELECT count(f0), time_shift(count(f0), 4ms) ${FROM} WHERE time < 9 GROUP BY time(4ms), LEVEL = 1`,
+])("EXPLAIN counts each group once, however many requests it gets: %s", async (sql) => {
+  for (const maxFleetColumns of [0, Number.POSITIVE_INFINITY]) {
+    const { rows } = await clusterOf(engines, { clusterVersion: 6, maxFleetColumns }).rows(`EXPLAIN ${sql}`);
+    expect(rows[0]?.values.slice(0, 2)).toEqual(["scan", "replicas of 3 groups"]);
+  }
+});
+
 it("EXPLAIN ANALYZE counts the blocks of the passes", async () => {
   const { rows } = await clusterOf(engines, { maxMemoryBytes: LITTLE_BYTES }).rows(`EXPLAIN ANALYZE ${IN_PASSES}`);
   const [step, , , blocksRead] = rows[0]?.values ?? [];

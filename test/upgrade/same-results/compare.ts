@@ -176,6 +176,24 @@ function decodesOtherBlocks({ expected, actual, difference }: Comparison): boole
   return difference.part === "blocks" && before.read + before.skipped === now.read + now.skipped;
 }
 
+/** A large fleet is now read by tag set or by device, which needs no merge by time. The release did so only if memory ran out. */
+function explainsStreamedFleet({ query, expected, actual, coordinator }: Comparison): boolean {
+  const merges = ({ rows }: Outcome): boolean => rows.some(([, step]) => step === "merge by time");
+  if (coordinator === "released" || !/^EXPLAIN .*\b(?:TAGS\(|LEVEL\b)/s.test(query.text)) return false;
+  return merges(expected) && !merges(actual);
+}
+
+/** The release counts a group once for each request to it. */
+function countsGroupsOnce({ query, expected, actual, coordinator }: Comparison): boolean {
+  const placeOf = ({ rows }: Outcome): Cell => rows.find(([, step]) => step === "scan")?.[2] ?? null;
+  const groupsOf = (outcome: Outcome): number => Number(/\d+/.exec(String(placeOf(outcome)))?.[0]);
+  if (coordinator === "released" || !query.text.startsWith("EXPLAIN") || groupsOf(actual) >= groupsOf(expected))
+    return false;
+  const rows = expected.rows.map((row) => row.map((cell) => (cell === placeOf(expected) ? placeOf(actual) : cell)));
+  const rest = firstDifference(query, { ...expected, rows }, actual);
+  return rest === undefined || rest.part === "blocks";
+}
+
 /** The permitted differences. The first four are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": isNewlyAccepted,
@@ -185,6 +203,8 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
   "other blocks of the same range are decoded": decodesOtherBlocks,
+  "EXPLAIN counts each group once": countsGroupsOnce,
+  "the plan streams a fleet": explainsStreamedFleet,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };

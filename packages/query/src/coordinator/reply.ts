@@ -215,7 +215,7 @@ export class QueryRun {
   get received(): Received {
     const { receivedBytes, blocks } = this.#replies.reduce(addTraffic, this.#followUps);
     return {
-      groups: this.#replies.length,
+      groups: new Set(this.#replies.map(({ group }) => group)).size,
       series: this.#replies.reduce((total, { series, seriesCount }) => total + (seriesCount ?? series.length), 0),
       bytes: receivedBytes,
       blocks: this.countsBlocks ? blocks : undefined,
