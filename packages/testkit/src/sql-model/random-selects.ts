@@ -93,7 +93,10 @@ export function selectWith(dice: Dice, subject: Subject, outline: Outline): Ques
   const where = randomCondition(dice, subject, { hasFew, byDevice, timeShare });
   // With FILL, such a query returns a row at that time even without points. The fixed questions cover that.
   const isOneTime =
-    !isAggregated && where?.kind === "call" && where.function === "=" && where.inputs[0]?.kind === "time";
+    !isAggregated &&
+    where?.kind === "call" &&
+    where.function === "=" &&
+    where.inputs.some(({ kind }) => kind === "time");
   const filled = isOneTime ? { ...clauses, fill: [] } : clauses;
   return { items, from, where, grouping, having, byDevice, isAggregated, clauses: filled };
 }

@@ -5,6 +5,7 @@ import { expand, type Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { isChosen } from "./random-tags.ts";
 import { looksAround, withSeriesColumns } from "./series-columns.ts";
+import { Unspecified } from "./sets/unspecified.ts";
 
 /** A series with its points keyed by time. */
 export interface Series {
@@ -262,6 +263,9 @@ function rowsOf(
     ? aggregateRows(rows, aggregates, { ...statement, decider }, { ...place, types: part.types, isThere })
     : rows;
   const passes = (tests: readonly Expression[]) => (row: Row) => tests.every((one) => valueIn(one, row).value === true);
+  const joinsRows = [...columns.map(({ expression }) => expression), ...conditions].some(looksAround);
+  if (joinsRows && groupBy !== undefined && new Set(all.map(({ time }) => time)).size < all.length)
+    throw new Unspecified("the rules identify rows by time, and two overlapping windows of months have the same time");
   // HAVING filters the rows before expressions over the aggregates are computed, unless it uses other windows.
   const { rows: computed, expressions: both } = withSeriesColumns(
     [...columns.map(({ expression }) => expression), ...conditions],
