@@ -24,7 +24,7 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
-import { splitLastNode, withHeldSeries } from "../expressions/held.ts";
+import { followsFirstSeries, isHeldAggregate, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import type { OperandPlace, Plan, ResultInput, Step } from "../model.ts";
 import { isSameName } from "../operators/result-columns.ts";
@@ -307,7 +307,9 @@ function asTagSets({ groupByTags: keys = [], ...select }: SelectStatement): Sele
 function allTagGroups(select: SelectStatement, now: bigint): SelectStatement {
   const paths = new Map(
     aggregatesOf(select)
-      .flatMap((call) => seriesIn(call).slice(0, 1))
+      .flatMap((call) =>
+        isHeldAggregate(call) && !followsFirstSeries(call) ? seriesIn(call) : seriesIn(call).slice(0, 1),
+      )
       .map((path) => [path.text, path]),
   );
   const items = Array.from(paths.values(), (path) => ({
