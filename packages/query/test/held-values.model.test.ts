@@ -10,6 +10,7 @@ import { DataType, ERA_SPAN } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { Engines } from "./support/engines.ts";
 import { FailingCluster } from "./support/failing-cluster.ts";
+import type { NaiveSeries } from "./support/naive-reader.ts";
 import {
   hasLittleMemory,
   plantCluster,
@@ -132,4 +133,62 @@ it("a maximum age of more than an era does not lose its last interval to roundin
   const session = { now: 4n * ERA_SPAN, precision: "ns", zone: "UTC" } as const;
   const [row] = await queryPlant(cluster, session, "SELECT duration(v, 60d) FROM root.a.d");
   expect(row?.values[0]).toBeCloseTo(60 * 86_400, 6);
+});
+
+/** A series whose values are all 1. */
+function seriesOf(path: string, times: readonly bigint[]): NaiveSeries {
+  const dot = path.lastIndexOf(".");
+  const points = times.map((time) => ({ time, value: 1 }));
+  return { device: path.slice(0, dot), measurement: path.slice(dot + 1), type: DataType.DOUBLE, points };
+}
+
+it.each(["increase", "rate", "consumption"])(
+  "%s has no value in a window that starts with another series' point at the expiry of WHERE",
+  async (name) => {
+    const cluster = TestCluster.naive([seriesOf("root.a.d.v", [0n]), seriesOf("root.a.d.w", [0n, 10n])], ["root.a"]);
+    const sql = `SELECT ${name}(v) FROM root.a.d WHERE w > 0 AND locf(v, 10ms) > 0 GROUP BY ([0, 30), 10ms)`;
+    const rows = await queryPlant(cluster, { now: 100n, precision: "ms", zone: "UTC" }, sql);
+    expect(rows.map(({ values }) => values[0])).toEqual([0, null, null]);
+  },
+);
+
+it.each([-3n, -2n, -1n, 0n, 1n, 2n, 3n])(
+  "a maximum age of several eras is exact for a point at %s ns",
+  async (time) => {
+    const age = 5n * ERA_SPAN;
+    const aroundExpiry = [-1n, 0n, 1n].map((distance) => time + age + distance);
+    const cluster = TestCluster.naive(
+      [seriesOf("root.a.d.v", [time]), seriesOf("root.a.d.w", aroundExpiry)],
+      ["root.a"],
+    );
+    const session = { now: 8n * ERA_SPAN, precision: "ns", zone: "UTC" } as const;
+    // With a duration, the rows are also the intervals of a timeline.
+    for (const other of ["", ", duration(w)"])
+      for (const from of [-9n, age - 9n]) {
+        const sql = `SELECT count(locf(v, ${age}ns) + w)${other} FROM root.a.d WHERE time >= ${from}`;
+        expect((await queryPlant(cluster, session, sql))[0]?.values[0], sql).toBe(2n);
+      }
+  },
+);
+
+it.each([10n, 11n, 12n, 13n])(
+  "a replica ends a maximum age of several eras exactly, for a point at %s ns",
+  async (time) => {
+    const age = 5n * ERA_SPAN;
+    const cluster = TestCluster.naive([seriesOf("root.a.d.v", [time])], ["root.a"]);
+    const sql = `SELECT duration(v, ${age}ns) FROM root.a.d WHERE time >= ${age} AND time < ${age + 99n}`;
+    const [row] = await queryPlant(cluster, { now: 8n * ERA_SPAN, precision: "ns", zone: "UTC" }, sql);
+    expect(Number(row?.values[0]) * 1e9).toBeCloseTo(Number(time), 3);
+  },
+);
+
+it("GROUP BY TAGS has rows for a group that has only a later series of a condition, even without values", async () => {
+  const series = [seriesOf("root.a.line:x.v", [0n]), seriesOf("root.a.line:y.w", [0n])];
+  const sql =
+    "SELECT duration_if(v > 0 OR w > 0) FROM root.a.* WHERE time < 0 AND coalesce(v, w) > 0 GROUP BY TAGS(line)";
+  const rows = await queryPlant(TestCluster.naive(series, ["root.a"]), { now: 9n, precision: "ms", zone: "UTC" }, sql);
+  expect(rows.map(({ values }) => values)).toEqual([
+    ["x", null],
+    ["y", null],
+  ]);
 });

@@ -81,7 +81,7 @@ export class HeldRows {
       held:
         holding === undefined || holding.kind === "defect"
           ? undefined
-          : new HeldSeries(holding, spec.now, charge, seriesOf(input)),
+          : new HeldSeries(holding, spec, charge, seriesOf(input)),
     }));
     this.#noRows = {
       times: { base: 0n, offsets: new Float64Array(0) },

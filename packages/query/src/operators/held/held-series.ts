@@ -17,6 +17,7 @@ import {
 } from "@ringtide/tsfile";
 import type { Hold } from "../../functions/accumulator.ts";
 import { doublesOf, halvesOf, remainderAt } from "../../functions/numbers.ts";
+import type { TimelineSpec } from "../../held-model.ts";
 import { type ReportedSeries, ResetCheck } from "../meters/reports.ts";
 import { INSERTED, type TimelineRows } from "./timeline.ts";
 
@@ -24,6 +25,7 @@ import { INSERTED, type TimelineRows } from "./timeline.ts";
 export class HeldSeries {
   readonly #holding: Holding;
   readonly #now: bigint;
+  readonly #hasIntervals: boolean;
   readonly #charge: Hold;
   readonly #resets: ResetCheck;
   readonly #values: (Value | undefined)[] = [];
@@ -31,10 +33,11 @@ export class HeldSeries {
   readonly #offsets: number[] = [];
 
   /** `charge` is told the memory of the texts that are carried. */
-  constructor(holding: Holding, now: bigint, charge: Hold, series: ReportedSeries) {
+  constructor(holding: Holding, { now, hasIntervals }: TimelineSpec, charge: Hold, series: ReportedSeries) {
     this.#resets = new ResetCheck(series);
     this.#holding = holding;
     this.#now = now;
+    this.#hasIntervals = hasIntervals;
     this.#charge = charge;
   }
 
@@ -73,33 +76,36 @@ export class HeldSeries {
   #findRows(input: Column, { rows, times: { base, offsets }, sources, lengths, runs }: TimelineRows): Uint32Array {
     const { maxAge } = this.#holding;
     const isCounter = this.#holding.kind === "step";
-    // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
-    const minLength = this.#holding.isOverTime === true || this.#holding.kind === "meter" ? 1 : 0;
     const isMeter = this.#holding.kind === "meter";
+    // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
+    const minLength = this.#holding.isOverTime === true || isCounter || isMeter ? 1 : 0;
+    // Otherwise another series' point at the moment when WHERE expires would decide whether a window has an increase.
+    const needsInterval = (isCounter || isMeter) && this.#hasIntervals;
     const { present } = input;
     const now = Number(this.#now - base);
+    const last = isCounter || isMeter ? now - 1 : now;
     const none = rowsOf(input);
     const found = new Uint32Array(rows);
     for (let run = 0; run < runs.count; run++) {
       const slot = runs.ids[run] as number;
       const carriedBase = this.#bases[slot] as bigint;
       let latest = none + 1 + run;
-      let since = (this.#offsets[slot] as number) + (carriedBase === base ? 0 : Number(carriedBase - base));
+      let since = this.#offsets[slot] as number;
+      // The offset is added last, because an age of more than two eras has no room for single ticks.
+      let expiry = (carriedBase === base ? 0 : Number(carriedBase - base)) + maxAge + since;
       for (let row = runs.from[run] as number, end = runs.to[run] as number; row < end; row++) {
         const source = sources[row] as number;
         const time = offsets[row] as number;
         if (source !== INSERTED && hasBit(present, source)) {
-          found[row] = isCounter ? (time - since <= maxAge ? latest : none) : source;
+          found[row] = isCounter ? (time <= expiry ? latest : none) : source;
           if (isMeter && time >= now) found[row] = none;
           latest = source;
           since = time;
+          expiry = time + maxAge;
         } else {
-          // Otherwise another series' point at the moment of expiry would decide whether a window has an increase.
-          const until = time + (isCounter ? 1 : (lengths[row] as number));
-          // An interval ends where its value expires, but that time is rounded if the maximum age exceeds an era.
-          // The maximum is subtracted first, because such an age has no room for half a tick.
-          const excess = time - since - maxAge + Math.max(until - time, minLength) / 2;
-          found[row] = excess <= 0 && until <= now && !(isMeter && time >= now) ? latest : none;
+          const length = lengths[row] as number;
+          const holds = time + Math.max(length, minLength) <= expiry && time <= last;
+          found[row] = holds && (length > 0 || !needsInterval) ? latest : none;
         }
       }
       if (latest < none) this.#carry(slot, valueAt(input, latest) as Value, base, since);

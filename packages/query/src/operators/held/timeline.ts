@@ -109,8 +109,12 @@ export class Timeline {
   readonly #eraOfSlot: (EraCuts | undefined)[] = [];
   /** For each slot, the time up to which it has intervals. */
   readonly #covered: number[] = [];
-  /** For each slot and expiring input, the time at which its value expires. */
-  readonly #expiries: number[] = [];
+  /**
+   * For each slot and expiring input, two numbers that add up to the time at which its value expires: the point's offset
+   * in its own era, and the rest. One number would be rounded while that time is more than two eras away.
+   */
+  readonly #pointOffsets: number[] = [];
+  readonly #expiryShifts: number[] = [];
   #output: RowBuilder | undefined;
   #capacity = FIRST_CAPACITY;
 
@@ -129,7 +133,10 @@ export class Timeline {
     const count = this.#expiring.length;
     this.#eraOfSlot[slot] = undefined;
     this.#covered[slot] = 0;
-    for (let at = 0; at < count; at++) this.#expiries[slot * count + at] = -NEVER;
+    for (let at = slot * count; at < (slot + 1) * count; at++) {
+      this.#pointOffsets[at] = 0;
+      this.#expiryShifts[at] = -NEVER;
+    }
   }
 
   /** Takes rows that precede the range. */
@@ -138,7 +145,7 @@ export class Timeline {
     this.#covered[slot] = this.#firstEra.start;
     if (this.#expiring.length === 0) return;
     const shift = Number(times.base - this.#firstEra.base);
-    for (let row = from; row < to; row++) this.#renew(columns, slot, row, (times.offsets[row] as number) + shift);
+    for (let row = from; row < to; row++) this.#renew(columns, slot, row, times.offsets[row] as number, shift);
   }
 
   /** Takes rows within the range, and yields full batches. Call `flush` before passing rows of another batch. */
@@ -200,7 +207,7 @@ export class Timeline {
       yield* this.#coverEra(slot, era);
       era = era.end > ERA_TICKS ? this.#era(era.base + ERA_SPAN) : target;
       this.#covered[slot] = 0;
-      for (let at = slot * count; at < (slot + 1) * count; at++) (this.#expiries[at] as number) -= ERA_TICKS;
+      for (let at = slot * count; at < (slot + 1) * count; at++) (this.#expiryShifts[at] as number) -= ERA_TICKS;
     }
     this.#eraOfSlot[slot] = target;
   }
@@ -235,18 +242,21 @@ export class Timeline {
       output.add(row, time);
       if (time >= end) this.#covered[slot] = NEVER;
       if (this.#expiring.length === 0) continue;
-      this.#renew(columns, slot, row, time);
+      this.#renew(columns, slot, row, time, 0);
       // A value of exactly the maximum age is valid in this row, but not in the interval that follows.
       output.canExtend = this.#expiryFrom(slot, time) > time;
     }
     return to;
   }
 
-  #renew(columns: readonly Column[], slot: number, row: number, time: number): void {
+  /** `shift` is the distance from the slot's era to that of the row. */
+  #renew(columns: readonly Column[], slot: number, row: number, offset: number, shift: number): void {
     const count = this.#expiring.length;
     for (let at = 0; at < count; at++) {
       const { input, maxAge } = this.#expiring[at] as ExpiringInput;
-      if (hasBit(columns[input]?.present, row)) this.#expiries[slot * count + at] = time + maxAge;
+      if (!hasBit(columns[input]?.present, row)) continue;
+      this.#pointOffsets[slot * count + at] = offset;
+      this.#expiryShifts[slot * count + at] = shift + maxAge;
     }
   }
 
@@ -254,7 +264,7 @@ export class Timeline {
     const count = this.#expiring.length;
     let first = NEVER;
     for (let at = slot * count; at < (slot + 1) * count; at++) {
-      const expiry = this.#expiries[at] as number;
+      const expiry = (this.#expiryShifts[at] as number) + (this.#pointOffsets[at] as number);
       if (expiry >= time && expiry < first) first = expiry;
     }
     return first;

@@ -167,8 +167,8 @@ class SeriesSums {
   readonly #holding: Holding;
   readonly #now: number;
   readonly #resets: ResetCheck;
-  /** NaN before the first point, so that every comparison of its age is false. */
-  readonly #times: Float64Array;
+  /** When the last point reaches the maximum age. NaN before the first point, so that every comparison is false. */
+  readonly #expiries: Float64Array;
   readonly #values: Float64Array;
   readonly #remainders: Float64Array;
 
@@ -177,7 +177,7 @@ class SeriesSums {
     this.#input = input;
     this.#holding = holding;
     this.#now = now;
-    this.#times = new Float64Array(slots).fill(Number.NaN);
+    this.#expiries = new Float64Array(slots).fill(Number.NaN);
     this.#values = new Float64Array(slots);
     this.#remainders = new Float64Array(slots);
   }
@@ -189,7 +189,8 @@ class SeriesSums {
       for (let row = from[run] as number; row < (to[run] as number); row++) {
         if (!hasBit(present, row)) continue;
         const slot = slots[ids[run] as number] as number;
-        this.#times[slot] = (offsets[row] as number) + shift;
+        // The offset is added last, because a shift of more than two eras has no room for single ticks.
+        this.#expiries[slot] = shift + this.#holding.maxAge + (offsets[row] as number);
         this.#values[slot] = values[row] as number;
         this.#remainders[slot] = halves === undefined ? 0 : remainderAt(halves, row);
       }
@@ -223,24 +224,24 @@ class SeriesSums {
     for (let at = 0; at < lengths.length; at++) {
       const slot = SEGMENTS.slots[at] as number;
       const to = SEGMENTS.to[at] as number;
-      let since = this.#times[slot] as number;
+      let expiry = this.#expiries[slot] as number;
       let value = this.#values[slot] as number;
       let sum = 0;
       let total = 0;
       for (let row = SEGMENTS.from[at] as number, start = SEGMENTS.starts[at] as number; ; row++) {
         if (row < to && present !== undefined && !hasBit(present, row)) continue;
         const end = (row < to ? offsets[row] : SEGMENTS.ends[at]) as number;
-        const length = (end <= since + maxAge && end <= now ? end : Math.min(since + maxAge, now)) - start;
+        const length = (end <= expiry && end <= now ? end : Math.min(expiry, now)) - start;
         if (length > 0) {
           sum += value * length;
           total += length;
         }
         if (row === to) break;
         start = end;
-        since = end;
+        expiry = end + maxAge;
         value = values[row] as number;
       }
-      this.#times[slot] = since;
+      this.#expiries[slot] = expiry;
       this.#values[slot] = value;
       lengths[at] = total;
       if (total > 0) out.set(at, sum / total);
@@ -255,8 +256,8 @@ class SeriesSums {
       const from = SEGMENTS.from[at] as number;
       let row = (SEGMENTS.to[at] as number) - 1;
       while (row >= from && !hasBit(present, row)) row--;
-      if (row >= from) this.#times[slot] = offsets[row] as number;
-      if (start - (this.#times[slot] as number) < this.#holding.maxAge && start < this.#now) out.set(at, 0);
+      if (row >= from) this.#expiries[slot] = (offsets[row] as number) + this.#holding.maxAge;
+      if (start < (this.#expiries[slot] as number) && start < this.#now) out.set(at, 0);
     }
   }
 
@@ -265,11 +266,11 @@ class SeriesSums {
     for (let at = 0; at < count; at++) {
       const slot = SEGMENTS.slots[at] as number;
       const start = SEGMENTS.starts[at] as number;
-      let since = this.#times[slot] as number;
+      let expiry = this.#expiries[slot] as number;
       let previous = this.#values[slot] as number;
       let previousRemainder = this.#remainders[slot] as number;
       let isOpen = this.#resets.isOpen(slot);
-      let hasValue = start - since < maxAge && start < this.#now;
+      let hasValue = start < expiry && start < this.#now;
       let sum = 0;
       for (let row = SEGMENTS.from[at] as number, to = SEGMENTS.to[at] as number; row < to; row++) {
         if (present !== undefined && !hasBit(present, row)) continue;
@@ -277,16 +278,16 @@ class SeriesSums {
         const value = values[row] as number;
         const remainder = halves === undefined || Math.abs(value) < 2 ** 53 ? 0 : remainderAt(halves, row);
         const step = value - previous + (remainder - previousRemainder);
-        if (time - since <= maxAge) {
+        if (time <= expiry) {
           sum += step < 0 ? stepAfterDecrease(previous, previousRemainder, value, rollover) : step;
           if (isOpen || !(step >= 0)) isOpen = this.#resets.add(slot, base, time, previous, value);
         }
-        since = time;
+        expiry = time + maxAge;
         previous = value;
         previousRemainder = remainder;
         hasValue = true;
       }
-      this.#times[slot] = since;
+      this.#expiries[slot] = expiry;
       this.#values[slot] = previous;
       this.#remainders[slot] = previousRemainder;
       if (hasValue) out.set(at, sum);
