@@ -49,6 +49,7 @@ export async function randomFaults(
   const model = new PlantModel(random, fromMs, toMs);
   const operator = new Operator(site, [...model.points.keys()]);
   const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS);
+  const createdMs = site.wallMs;
   await createPlant(site, model, [...RULES, operator.original, FIELD_RULE, SPARSE_RULE]);
   const pauseMs = fromMs + random.below(FAULTS_MS);
   const work = Promise.all([
@@ -92,7 +93,7 @@ export async function randomFaults(
     await compareHistory(site, model, rule);
   }
   await checkManagedRule(site, model, operator);
-  await checkSenders(site, senders, pauseMs);
+  await checkSenders(site, senders, { createdMs, pauseMs });
   await checkSparseSender(site, senders);
   await checkSilence(site, model);
   if (site.inbox.episodesOf("RingtideAlertFailing").some(({ endsAtMs }) => endsAtMs === undefined))

@@ -18,8 +18,12 @@ async function readReport(site: AlertSite, rule: string): Promise<BlindReport> {
   return { text: row?.["blind spots"] ?? "", checkedSinceMs: Date.parse(row?.["checked since"] ?? "") };
 }
 
-/** The rule's pause began no earlier than `pauseMs`. */
-export async function checkSenders(site: AlertSite, senders: readonly Sender[], pauseMs: number): Promise<void> {
+/** The rule was created no earlier than `createdMs`, and its pause began no earlier than `pauseMs`. */
+export async function checkSenders(
+  site: AlertSite,
+  senders: readonly Sender[],
+  { createdMs, pauseMs }: { readonly createdMs: number; readonly pauseMs: number },
+): Promise<void> {
   const history = await readHistory(site, RULE);
   checkDeliveries(site, RULE, history);
   const report = await readReport(site, RULE);
@@ -28,7 +32,8 @@ export async function checkSenders(site: AlertSite, senders: readonly Sender[], 
     checkEpisodesAreTrue(site, sender, episodes);
     const unpaused = episodes.filter(({ delivery }) => delivery !== "paused");
     for (const reading of sender.readings) {
-      if (reading.value !== HOT) continue;
+      // No window of the rule has a reading that is this old, even if it arrives on time.
+      if (reading.value !== HOT || reading.timeMs + OVER_MS <= createdMs) continue;
       const isBeforePause = reading.timeMs + OVER_MS <= pauseMs;
       const candidates = isBeforePause ? unpaused : episodes;
       if (isBeforePause && reading.sentMs > pauseMs) site.coverage.add("earlier reading sent after a pause began");
