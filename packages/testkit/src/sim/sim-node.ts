@@ -57,8 +57,8 @@ export class SimNode {
   advertisedHost: string | undefined;
   /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
   join: NodeOptions["join"];
-  /** True once one of its further data directories was lost, with the data files on it. */
-  hasLostDisk = false;
+  /** True after damage that its first disk does not record: another disk was lost, or a read returned wrong bytes. */
+  hasDamagedFiles = false;
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
   /** The receivers of alerts. A change takes effect immediately. */

@@ -143,7 +143,8 @@ export class NodeObserver {
       checkpointIndex,
       clock,
       origin,
-      hasRotted: this.#node.machine.disk.hasRotted || this.#node.machine.disk.hasLostRecords || this.#node.hasLostDisk,
+      hasRotted:
+        this.#node.machine.disk.hasRotted || this.#node.machine.disk.hasLostRecords || this.#node.hasDamagedFiles,
       hasDiffered: this.#files.differences.had(this.id, group),
     });
     if (!status.quiet) this.#quiet.delete(group);

@@ -164,7 +164,7 @@ export const diskLost: DiskEvent = async (site, node) => {
   site.say(`${directory} of ${node.name} is lost`);
   const before = site.replicasOf(node);
   site.crash(node);
-  node.hasLostDisk = true;
+  node.hasDamagedFiles = true;
   const mount = site.unmount(node, directory);
   site.list(
     node,

@@ -53,6 +53,7 @@ export class SimScanThreads {
         throw new RingtideError("INTERNAL", THREAD_DIED);
       }
       const isDamaged = this.hasFaults && node === this.#unlucky && random.chance(DAMAGE_CHANCE * files.length);
+      node.hasDamagedFiles ||= isDamaged;
       try {
         return await process.compute.run(task, own, { files: isDamaged ? files.map(withWrongBytes) : files });
       } catch (error) {
