@@ -9,6 +9,7 @@ import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } fro
 import { type Series, seriesTexts } from "./selects.ts";
 import { closestTo } from "./sets/equal-times.ts";
 import { expectedSets } from "./sets/expected-sets.ts";
+import { Unspecified } from "./sets/unspecified.ts";
 import type { Subject } from "./subject.ts";
 
 /** A query and the data that it runs on. */
@@ -45,7 +46,19 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
     const question = randomSelect(dice, subject);
     const isThere = (name: string) =>
       modelSeries(data).some(({ device, measurement }) => measurement === name && question.from.includes(device));
-    if (!question.byDevice || !namesTooLittle(question, isThere)) return question;
+    if (question.byDevice && namesTooLittle(question, isThere)) continue;
+    // Evaluating is slow, and only overlapping windows of months can have the same time.
+    if (question.grouping?.sql.includes("], 1mo,") !== true || canBeJudged({ question, data })) return question;
+  }
+}
+
+function canBeJudged(asked: Asked): boolean {
+  try {
+    expectedOf(asked);
+    return true;
+  } catch (error) {
+    if (error instanceof Unspecified) return false;
+    throw error;
   }
 }
 
