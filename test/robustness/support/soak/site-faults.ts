@@ -3,6 +3,7 @@ import type { SeededRandom } from "@ringtide/testkit";
 import type { Backlog } from "./backlog.ts";
 import type { Copies } from "./copies.ts";
 import { type Journal, TransientError } from "./journal.ts";
+import { LONG_LIVED_NODE } from "./node-faults.ts";
 import type { Policies } from "./policies.ts";
 import type { Site } from "./site.ts";
 
@@ -81,7 +82,9 @@ export class SiteFaults {
 
   async overload(phase: Phase): Promise<void> {
     const { site, backlog, journal } = this.#parts;
-    const node = site.anyNode();
+    // A node keeps much of the memory that its first overload takes. Late in the run, that would look like a leak.
+    const longLived = site.serving.find(({ number }) => number === LONG_LIVED_NODE);
+    const node = longLived !== undefined && journal.counts.overloads === 0 ? longLived : site.anyNode();
     journal.print(`node ${node.number} is overloaded`);
     await backlog.send(
       node,

@@ -2,6 +2,7 @@ import type { Session, TabletInput } from "@ringtide/client";
 import { BridgeSender, FIELDS, LineSender, type Row, type Sender, type SenderTarget } from "../protocol-senders.ts";
 import { type Journal, TransientError } from "./journal.ts";
 import { addToWindow, type Points, WINDOW_MS } from "./model.ts";
+import { LONG_LIVED_NODE } from "./node-faults.ts";
 import { APP, type Site } from "./site.ts";
 
 const SENDER_STEP_MS = 100;
@@ -66,7 +67,13 @@ export class Streams {
     const rate = 1000 / SENDER_STEP_MS;
     this.#summed = new LineSender(target, 0, rate);
     this.deletable = new LineSender(target, 1, rate);
-    const bridges = [new BridgeSender(target, 2, rate, 4), new BridgeSender(target, 3, rate, 5)];
+    // A node allocates its MQTT tables for its first messages. Late in the run, that would look like a leak.
+    const longLived = site.serving.filter(({ number }) => number === LONG_LIVED_NODE);
+    const bridges = [
+      new BridgeSender(target, 2, rate, 4),
+      new BridgeSender(target, 3, rate, 5),
+      new BridgeSender({ ...target, serving: longLived }, 4, rate, 5),
+    ];
     for (const sender of [this.#summed, this.deletable, ...bridges]) this.#recorded.set(sender, 0);
   }
 
