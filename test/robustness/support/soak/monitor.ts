@@ -6,8 +6,7 @@ import { httpUrlOf } from "../protocol-cluster.ts";
 import { request } from "./http.ts";
 import type { Activity, Journal } from "./journal.ts";
 import { type Resource, type Sample, trendOf } from "./level-off.ts";
-import { LONG_LIVED_NODE } from "./node-faults.ts";
-import type { Site } from "./site.ts";
+import { LONG_LIVED_NODE, type Site } from "./site.ts";
 
 const MIB = 1024 * 1024;
 /** The unit of CPU times in /proc. */

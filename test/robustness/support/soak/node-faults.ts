@@ -4,14 +4,11 @@ import type { SeededRandom } from "@ringtide/testkit";
 import type { NodeProcess } from "../node-process.ts";
 import type { Copies } from "./copies.ts";
 import { type Journal, TransientError } from "./journal.ts";
-import type { Site } from "./site.ts";
+import { LONG_LIVED_NODE, type Site } from "./site.ts";
 import type { Phase } from "./site-faults.ts";
 
 export const OUTAGES = ["killed", "paused", "silenced", "cut off"] as const;
 type Outage = (typeof OUTAGES)[number];
-
-/** Only a power cut ends this node, so that a leak has all rounds to show. */
-export const LONG_LIVED_NODE = 1;
 
 /** The faults that affect one node. */
 export class NodeFaults {

@@ -3,9 +3,8 @@ import type { SeededRandom } from "@ringtide/testkit";
 import type { Backlog } from "./backlog.ts";
 import type { Copies } from "./copies.ts";
 import { type Journal, TransientError } from "./journal.ts";
-import { LONG_LIVED_NODE } from "./node-faults.ts";
 import type { Policies } from "./policies.ts";
-import type { Site } from "./site.ts";
+import { LONG_LIVED_NODE, type Site } from "./site.ts";
 
 const DAY_MS = 86_400_000;
 

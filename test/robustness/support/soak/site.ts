@@ -29,6 +29,9 @@ export type Settings = Readonly<Record<string, string>>;
 
 const NODES = 5;
 const ROOT = { user: "root", password: "the password of root" };
+/** Only a power cut ends this node, so that a leak has all rounds to show. */
+export const LONG_LIVED_NODE = 1;
+
 /** The user of line protocol, MQTT, dashboards and live values. */
 export const APP = { user: "app", password: "the-password-of-app" };
 

@@ -2,8 +2,7 @@ import type { Session, TabletInput } from "@ringtide/client";
 import { BridgeSender, FIELDS, LineSender, type Row, type Sender, type SenderTarget } from "../protocol-senders.ts";
 import { type Journal, TransientError } from "./journal.ts";
 import { addToWindow, type Points, WINDOW_MS } from "./model.ts";
-import { LONG_LIVED_NODE } from "./node-faults.ts";
-import { APP, type Site } from "./site.ts";
+import { APP, LONG_LIVED_NODE, type Site } from "./site.ts";
 
 const SENDER_STEP_MS = 100;
 const SENDER_FLUSH_MS = 4000;
