@@ -182,6 +182,20 @@ it.each([10n, 11n, 12n, 13n])(
   },
 );
 
+it.each(["time_weighted_avg(v)", "count(v)", "integral(v)", "sum(v + 1)", "time_shift(max_value(v), 1ms)"])(
+  "GROUP BY TAGS has no rows of %s for a group that has only the series of WHERE",
+  async (item) => {
+    const series = ["line:x.v", "line:x.w", "line:y.w"].map((name) => seriesOf(`root.a.${name}`, [0n, 1n, 5n]));
+    const cluster = TestCluster.naive(series, ["root.a"]);
+    const sql = `SELECT ${item} FROM root.a.* WHERE locf(w) IS NOT NULL GROUP BY ([0, 8), 4ms), TAGS(line)`;
+    const clock = { now: 9n, precision: "ms", zone: "UTC" } as const;
+    const rows = await queryPlant(cluster, clock, sql);
+    expect(rows.map(({ values }) => values[0])).toEqual(["x", "x"]);
+    cluster.computesHere = true;
+    expect(await queryPlant(cluster, clock, sql)).toEqual(rows);
+  },
+);
+
 it("GROUP BY TAGS has rows for a group that has only a later series of a condition, even without values", async () => {
   const series = [seriesOf("root.a.line:x.v", [0n]), seriesOf("root.a.line:y.w", [0n])];
   const sql =

@@ -1,4 +1,4 @@
-import { firstWhere } from "@ringtide/common";
+import { firstWhere, hasWildcard } from "@ringtide/common";
 import {
   aggregatesLocfOverTime,
   type Call,
@@ -24,7 +24,7 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
-import { followsFirstSeries, isHeldAggregate, splitLastNode, withHeldSeries } from "../expressions/held.ts";
+import { followsFirstSeries, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import type { OperandPlace, Plan, ResultInput, Step } from "../model.ts";
 import { isSameName } from "../operators/result-columns.ts";
@@ -182,7 +182,8 @@ export class SplitQuery {
     const { now } = this.#options;
     const plain = { ...rest, ...missing, fill: [], descending: false, offset: 0, limit: undefined };
     const queries = this.#parts.map(({ items, shift, grouping }) => {
-      const grouped = this.#isByTags && grouping !== undefined ? asTagSets({ ...plain, items }) : { ...plain, items };
+      const part = { ...plain, items };
+      const grouped = this.#isByTags && grouping !== undefined ? asTagSets(withoutEmptyRows(part, shift)) : part;
       const select = grouping === "devices" ? withDeviceKey(grouped) : grouped;
       return shift === undefined ? select : shiftedBack(select, shift, now);
     });
@@ -303,12 +304,27 @@ function asTagSets({ groupByTags: keys = [], ...select }: SelectStatement): Sele
   return { ...select, alignByTags: { keys, separatesDevices: true } };
 }
 
+/**
+ * With held values, a tag set has rows even if it has only the series of WHERE. This drops the rows without a value, since
+ * `allTagGroups` adds those that belong to the result. Their counts are 0 again then, except in a shifted period.
+ */
+function withoutEmptyRows(select: SelectStatement, shift: TimeShift | undefined): SelectStatement {
+  const operands = select.items.map(({ expression }) => expression);
+  const hasWildcards = operands.flatMap(seriesIn).some(({ text }) => hasWildcard(text));
+  if (!usesHeldValues(select) || seriesIn(select.where).length === 0 || hasWildcards) return select;
+  const hasValue = (operand: Expression): Expression =>
+    isCount(operand) && shift === undefined
+      ? callOf(">", [operand, { kind: "constant", value: { kind: "integer", value: 0n } }])
+      : callOf("not", [callOf("is null", [operand])]);
+  return { ...select, having: operands.map(hasValue).reduce((some, next) => callOf("or", [some, next])) };
+}
+
 /** Returns a query with a row for each tag group and window, because tag sets without points have none. */
 function allTagGroups(select: SelectStatement, now: bigint): SelectStatement {
   const paths = new Map(
     aggregatesOf(select)
       .flatMap((call) =>
-        isHeldAggregate(call) && !followsFirstSeries(call) ? seriesIn(call) : seriesIn(call).slice(0, 1),
+        usesHeldValues(select) && !followsFirstSeries(call) ? seriesIn(call) : seriesIn(call).slice(0, 1),
       )
       .map((path) => [path.text, path]),
   );
