@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { hasCode, RingtideError } from "../errors.ts";
 import { type MessageStream, sleep } from "../ports/index.ts";
 import { bytesOf, dial, listen, MAX_MESSAGE_BYTES, type NetFixture, serve, textOf } from "./net-support.ts";
-import { eventuallyOn, pattern } from "./support.ts";
+import { eventuallyOn, halfCompressible } from "./support.ts";
 
 /** Records what one end of a duplex stream receives. */
 class End {
@@ -68,8 +68,7 @@ export function duplexOrder(given: () => NetFixture): void {
   it("slows down a sender whose reader pauses, and loses nothing", async () => {
     const { near, far } = await open(given());
     far.stream.pause(true);
-    const message = pattern(MAX_MESSAGE_BYTES / 4);
-    for (const [i, byte] of message.entries()) message[i] = byte & 0x7f;
+    const message = halfCompressible(MAX_MESSAGE_BYTES / 4);
     let sent = 0;
     let accepted = true;
     while (accepted && sent < 2_000) {

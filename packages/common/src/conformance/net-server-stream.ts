@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { RingtideError } from "../errors.ts";
 import { sleep } from "../ports/index.ts";
 import { bytesOf, collect, MAX_MESSAGE_BYTES, type NetFixture, serve, TIMEOUT, textOf } from "./net-support.ts";
-import { DAY_MS, eventuallyOn, expectCode, pattern } from "./support.ts";
+import { DAY_MS, eventuallyOn, expectCode, halfCompressible } from "./support.ts";
 
 export function serverStreams(given: () => NetFixture): void {
   it("streams messages in order to the end", async () => {
@@ -98,13 +98,13 @@ export function serverStreams(given: () => NetFixture): void {
   });
 
   it("makes the handler wait while the caller does not read", async () => {
-    const messageBytes = MAX_MESSAGE_BYTES / 2;
+    const message = halfCompressible(MAX_MESSAGE_BYTES / 2);
     const total = 1_000;
     let produced = 0;
     const { connection } = await serve(given(), {
       serverStream: {
         async *Flood() {
-          for (; produced < total; produced++) yield pattern(messageBytes);
+          for (; produced < total; produced++) yield message;
         },
       },
     });

@@ -53,3 +53,16 @@ export function pattern(length: number, seed = 1): Uint8Array {
   for (let i = 0; i < length; i++) bytes[i] = (i * 31 + seed * 17 + (i >>> 8)) & 0xff;
   return bytes;
 }
+
+/**
+ * ASCII text that gzip shrinks to about half. Flow control counts compressed bytes, so one window has room for thousands
+ * of large messages from `pattern`.
+ */
+export function halfCompressible(length: number): Uint8Array {
+  const bytes = new Uint8Array(length);
+  for (let i = 0, state = 1; i < length; i++) {
+    state = Math.imul(state, 1_664_525) + 1_013_904_223;
+    bytes[i] = 0x40 + (state >>> 28);
+  }
+  return bytes;
+}
