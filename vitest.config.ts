@@ -83,6 +83,7 @@ export default defineConfig({
     reporters: [
       "default",
       "./test/support/run/time-report.ts",
+      "./test/support/run/failure-file.ts",
       ...(isFull ? ["./test/support/run/early-failures.ts"] : []),
     ],
     projects: TIERS.map((tier, groupOrder) => ({ test: { ...tier, sequence: { groupOrder } } })),

@@ -32,17 +32,15 @@ function printFiles(title: string, files: readonly string[]): void {
 /** Returns false if a test has failed. */
 function runWithin(seconds: number, files: readonly string[]): boolean {
   const waiting = [...files];
-  const failedRuns: string[][] = [];
+  let hasPassed = true;
   while (waiting.length > 0 && process.uptime() < seconds) {
     const batch = waiting.splice(0, Number.isFinite(seconds) ? FILES_PER_RUN : waiting.length);
     const { status, error } = spawnSync(process.execPath, [VITEST, "run", ...batch], { cwd: ROOT, stdio: "inherit" });
     if (error !== undefined) throw error;
-    if (status !== 0) failedRuns.push(batch);
+    if (status !== 0) hasPassed = false;
   }
   printFiles("Omitted for lack of time", waiting);
-  // The failure itself may be far above the part of the log that CI keeps.
-  for (const batch of failedRuns) printFiles("A test has failed among", batch);
-  return failedRuns.length === 0;
+  return hasPassed;
 }
 
 /** Returns the exit code. */
