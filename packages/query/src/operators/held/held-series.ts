@@ -79,7 +79,8 @@ export class HeldSeries {
     const isMeter = this.#holding.kind === "meter";
     // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
     const minLength = this.#holding.isOverTime === true || isCounter || isMeter ? 1 : 0;
-    // Otherwise another series' point at the moment when WHERE expires would decide whether a window has an increase.
+    // Counters and meters hold only in rows of non-zero length. Otherwise another series' point at the moment when WHERE
+    // expires would decide whether a window has an increase.
     const needsInterval = (isCounter || isMeter) && this.#hasIntervals;
     const { present } = input;
     const now = Number(this.#now - base);
@@ -91,7 +92,7 @@ export class HeldSeries {
       const carriedBase = this.#bases[slot] as bigint;
       let latest = none + 1 + run;
       let since = this.#offsets[slot] as number;
-      // The offset is added last, because an age of more than two eras has no room for single ticks.
+      // The offset is added last, because a double cannot represent every tick beyond 2^53.
       let expiry = (carriedBase === base ? 0 : Number(carriedBase - base)) + maxAge + since;
       for (let row = runs.from[run] as number, end = runs.to[run] as number; row < end; row++) {
         const source = sources[row] as number;

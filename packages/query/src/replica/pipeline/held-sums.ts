@@ -189,7 +189,7 @@ class SeriesSums {
       for (let row = from[run] as number; row < (to[run] as number); row++) {
         if (!hasBit(present, row)) continue;
         const slot = slots[ids[run] as number] as number;
-        // The offset is added last, because a shift of more than two eras has no room for single ticks.
+        // The offset is added last, because a double cannot represent every tick beyond 2^53.
         this.#expiries[slot] = shift + this.#holding.maxAge + (offsets[row] as number);
         this.#values[slot] = values[row] as number;
         this.#remainders[slot] = halves === undefined ? 0 : remainderAt(halves, row);
