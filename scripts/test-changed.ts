@@ -32,15 +32,17 @@ function printFiles(title: string, files: readonly string[]): void {
 /** Returns false if a test has failed. */
 function runWithin(seconds: number, files: readonly string[]): boolean {
   const waiting = [...files];
-  let hasPassed = true;
+  const failures: { readonly cause: string; readonly batch: readonly string[] }[] = [];
   while (waiting.length > 0 && process.uptime() < seconds) {
     const batch = waiting.splice(0, Number.isFinite(seconds) ? FILES_PER_RUN : waiting.length);
-    const { status, error } = spawnSync(process.execPath, [VITEST, "run", ...batch], { cwd: ROOT, stdio: "inherit" });
-    if (error !== undefined) throw error;
-    if (status !== 0) hasPassed = false;
+    const run = spawnSync(process.execPath, [VITEST, "run", ...batch], { cwd: ROOT, stdio: "inherit" });
+    if (run.error !== undefined) throw run.error;
+    if (run.status !== 0) failures.push({ cause: run.signal ?? `exit code ${run.status}`, batch });
   }
   printFiles("Omitted for lack of time", waiting);
-  return hasPassed;
+  // A run that crashes, or fails in its teardown, has no failed test to report.
+  for (const { cause, batch } of failures) printFiles(`A run ended with ${cause}`, batch);
+  return failures.length === 0;
 }
 
 /** Returns the exit code. */
