@@ -1,12 +1,15 @@
 /* The scenarios of busy-ports.test.ts. Each prints its outcome. */
 
 import { once } from "node:events";
-import { readlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { addressOf } from "@ringtide/cli";
 import { asRingtideError, assert, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
 import { createGrpcJsNet } from "@ringtide/rpc/grpc-js";
+import { eventually, letTimePass } from "@ringtide/testkit/testing";
+import { LocalCluster } from "../../support/local-cluster.ts";
 import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 
 const HOST = "127.0.0.1";
@@ -73,6 +76,27 @@ async function basePort(): Promise<string> {
   return `${err}exit code ${code}`;
 }
 
+/** Holds the IoTDB port, which a node opens after the port on which it reports its status. */
+async function latePort(command: string): Promise<string> {
+  const cluster = new LocalCluster();
+  await cluster.control("start", "--nodes", "1", "--base-port", `${PORT}`);
+  try {
+    await cluster.control("stop");
+    const { iotdb = "", logFile } = cluster.node(1);
+    const holder = await hold(addressOf(iotdb).port);
+    const launcher = new Script("local-cluster.sh", [...command.split(" "), "--dir", cluster.directory]);
+    await eventually("the node waits", () =>
+      readFileSync(logFile, "utf8").includes("in use by an outgoing connection"),
+    );
+    await letTimePass(2000);
+    const outcome = launcher.child.exitCode === null ? "waited" : "did not wait";
+    holder.resetAndDestroy();
+    return `${outcome}; exit code ${(await launcher.finished()).code}`;
+  } finally {
+    await cluster.destroy();
+  }
+}
+
 async function listener(): Promise<string> {
   const errors: string[] = [];
   const pairs = [
@@ -107,6 +131,7 @@ const SCENARIOS: Readonly<Record<string, (argument: string) => Promise<string>>>
   start: () => startNode((holder) => holder.resetAndDestroy()),
   stop: () => startNode((_, node) => node.child.kill()),
   "base-port": basePort,
+  "late-port": latePort,
   listener,
   client,
 };

@@ -28,6 +28,13 @@ it.runIf(hasNamespaces)(
   },
 );
 
+it.runIf(hasNamespaces).each(["start", "restart 1"])(
+  "local-cluster.sh %s returns only when the node has opened all its ports",
+  async (command) => {
+    expect(await outcomeOf("late-port", command)).toBe("waited; exit code 0");
+  },
+);
+
 it.runIf(hasNamespaces)("a port that has a listener fails without a wait", async () => {
   expect(await outcomeOf("listener")).toMatch(/^(ADDRESS_IN_USE: \S+ is in use by another program.*\n?){4}$/);
 });

@@ -70,7 +70,7 @@ export async function startCluster(options: StartOptions): Promise<LocalClusterS
       // Record the pid immediately, so that the launcher knows the process whatever happens next.
       writeState(state);
     }
-    await waitReady(state.nodes, state.nodes, READY_MS);
+    await waitReady(state.nodes, state.nodes, READY_MS, started);
   } catch (error) {
     await Promise.all(started.map((node) => endNode(node, "SIGKILL", KILL_MS)));
     for (const node of started) state = withNode(state, { ...node, pid: 0 });

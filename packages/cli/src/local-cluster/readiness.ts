@@ -2,6 +2,7 @@ import type { StatusReport } from "@ringtide/client";
 import { parseAddress } from "@ringtide/client";
 import { type Clock, Deadline, msText, RingtideError, sleep } from "@ringtide/common";
 import { holdingClock } from "@ringtide/common/node";
+import { hasOpenedAllPorts } from "../owner-endpoint.ts";
 import { statusOf } from "./owner-connection.ts";
 import { isNodeRunning, logTail } from "./processes.ts";
 import type { LocalNode } from "./state.ts";
@@ -19,17 +20,24 @@ export interface Readiness {
 /**
  * Waits until the nodes serve and every group has a leader, except for groups without a running majority. If a node
  * exits, fails immediately with the end of its log.
+ *
+ * The nodes in `started` must also have opened all their ports. The others may run a release that does not record that.
  */
 export async function waitReady(
   nodes: readonly LocalNode[],
   cluster: readonly LocalNode[],
   maxWaitMs: number,
+  started: readonly LocalNode[] = nodes,
 ): Promise<void> {
   for (const node of nodes) {
-    const { number, logFile } = node;
-    const problem = await waitWhileCatchingUp(holdingClock, maxWaitMs, () => {
-      if (isNodeRunning(node)) return readinessOf(node, cluster);
-      throw new RingtideError("INTERNAL", `node ${number} exited; last lines of ${logFile}:\n${logTail(logFile)}`);
+    const { number, logFile, dataDirectory } = node;
+    const isStarting = started.some((one) => one.number === number);
+    const problem = await waitWhileCatchingUp(holdingClock, maxWaitMs, async () => {
+      if (!isNodeRunning(node))
+        throw new RingtideError("INTERNAL", `node ${number} exited; last lines of ${logFile}:\n${logTail(logFile)}`);
+      const readiness = await readinessOf(node, cluster);
+      const lacksPorts = isStarting && readiness.problem === "" && !hasOpenedAllPorts(dataDirectory);
+      return lacksPorts ? { ...readiness, problem: "it has not opened all its ports" } : readiness;
     });
     if (problem !== "")
       throw new RingtideError(
