@@ -16,7 +16,10 @@ export async function issueOwnerKey(disk: Disk, dataDirectory: string): Promise<
   return key;
 }
 
-/** Call this when all ports are open: `ringtide setup` takes the new file as the sign that the node has started. */
+/**
+ * Call this when all ports are open, and after `issueOwnerKey`: `ringtide setup` and `local-cluster.sh` take the new file as
+ * the sign that the node has started.
+ */
 export async function writeOwnerEndpoint(disk: Disk, dataDirectory: string, endpoint: OwnerEndpoint): Promise<void> {
   await writePrivate(disk, join(dataDirectory, "owner-door.json"), JSON.stringify(endpoint));
 }

@@ -78,6 +78,7 @@ async function basePort(): Promise<string> {
 
 /** Holds the IoTDB port, which a node opens after the port on which it reports its status. */
 async function latePort(command: string): Promise<string> {
+  setEphemeralPorts(60_000, 60_999);
   const cluster = new LocalCluster();
   await cluster.control("start", "--nodes", "1", "--base-port", `${PORT}`);
   try {
@@ -91,7 +92,8 @@ async function latePort(command: string): Promise<string> {
     await letTimePass(2000);
     const outcome = launcher.child.exitCode === null ? "waited" : "did not wait";
     holder.resetAndDestroy();
-    return `${outcome}; exit code ${(await launcher.finished()).code}`;
+    const { code, err } = await launcher.finished();
+    return `${err}${outcome}; exit code ${code}`;
   } finally {
     await cluster.destroy();
   }

@@ -21,7 +21,8 @@ export interface Readiness {
  * Waits until the nodes serve and every group has a leader, except for groups without a running majority. If a node
  * exits, fails immediately with the end of its log.
  *
- * The nodes in `started` must also have opened all their ports. The others may run a release that does not record that.
+ * The nodes in `started` must also have opened all their ports. Nodes that were already running are exempt, because an older
+ * release may not write the endpoint file.
  */
 export async function waitReady(
   nodes: readonly LocalNode[],

@@ -307,7 +307,7 @@ function asTagSets({ groupByTags: keys = [], ...select }: SelectStatement): Sele
 /**
  * With held values, a tag set has rows even if it has only the series of WHERE. This drops the rows without a value, since
  * `allTagGroups` adds those that belong to the result. The `zeroCounts` step restores the counts of 0, but not shifted ones,
- * so a row with a shifted count is kept. So are all rows of a wildcard, whose several columns one HAVING cannot test.
+ * so a row with a shifted count is kept. With a wildcard, all rows are kept, because one HAVING cannot test its columns.
  */
 function withoutEmptyRows(select: SelectStatement, shift: TimeShift | undefined): SelectStatement {
   const operands = select.items.map(({ expression }) => expression);
