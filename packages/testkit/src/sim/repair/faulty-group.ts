@@ -1,5 +1,5 @@
 import type { RunningCluster } from "@ringtide/cluster";
-import { assert, dataGroup, type NodeId, utf8Bytes } from "@ringtide/common";
+import { assert, dataGroup, type NodeId, type RequestId, utf8Bytes } from "@ringtide/common";
 import { encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -27,10 +27,15 @@ export function stateOf(node: SimNode): string | undefined {
   return series?.find(({ measurement }) => measurement !== FILLER)?.measurement;
 }
 
-function insert(measurement: string, time: number, value = 0): Uint8Array {
+/** A restarted node can become the leader during a write, and only a write with a session is retried then. */
+function requestOf(time: number, retry = false): RequestId {
+  return { session: 1, sequence: time + 1, acknowledged: time, retry };
+}
+
+function insert(measurement: string, time: number, value = 0, retry = false): Uint8Array {
   const values = [{ kind: "integer", value: BigInt(value) } as const];
   const rows = [{ device: DEVICE, time: BigInt(time), measurements: [measurement], values }];
-  return encodeCommand(undefined, { kind: "insertRows", rows });
+  return encodeCommand(requestOf(time, retry), { kind: "insertRows", rows });
 }
 
 /** Writes to one data group, and brings its replicas into the conditions of a case. */
@@ -93,8 +98,8 @@ export class FaultyGroup {
   }
 
   async #write(measurement: string): Promise<void> {
-    const payload = insert(measurement, this.points);
-    await this.#atLeader(({ coordinator }) => coordinator.write(GROUP, undefined, () => payload));
+    const payload = (retry: boolean): Uint8Array => insert(measurement, this.points, 0, retry);
+    await this.#atLeader(({ coordinator }) => coordinator.write(GROUP, requestOf(this.points), payload));
     this.points++;
   }
 
