@@ -7,6 +7,8 @@ const [SECOND, HOUR, DAY] = [1000, 3_600_000, 86_400_000];
 const UNITS: Record<string, number> = { s: SECOND, h: HOUR, d: DAY, w: 7 * DAY, mo: 31 * DAY };
 const DEVICES = ["d0", "d1"];
 const msOf = (span: string) => Number.parseInt(span, 10) * (UNITS[span.replace(/\d+/, "")] ?? 0);
+/** A moving average's rounding error depends on the query's first row. If the terms cancel, only the error remains. */
+const rounded = (value: number) => (Math.abs(value) < 1e-12 ? 0 : Number(value.toPrecision(9)));
 
 const OF_WINDOWS = [
   "sum(v)",
@@ -129,7 +131,7 @@ async function site(seed: number, zone: string) {
     return (await during(result.toArray())).flatMap(({ time, values }) =>
       values.flatMap((value, column) => {
         const device = /d\d/.exec(isByDevice ? String(values[0]) : (result.columns[column]?.name ?? ""));
-        return typeof value === "number" ? [`${time} ${device} ${Number(value.toPrecision(9))}`] : [];
+        return typeof value === "number" ? [`${time} ${device} ${rounded(value)}`] : [];
       }),
     );
   };
