@@ -32,6 +32,16 @@ it("treats a replica as repaired when it agrees with the others after the entry,
   expect(differences.open).toBeUndefined();
 });
 
+it("ends a difference when the replica that has it is deleted", () => {
+  const differences = new DifferenceCheck();
+  differences.plant({ node: 3, group: GROUP, index: 10 });
+  differences.deleted(2, GROUP);
+  differences.deleted(3, dataGroup(2, 0));
+  expect(differences.open).toMatchObject({ node: 3, index: 10 });
+  differences.deleted(3, GROUP);
+  expect(differences.open).toBeUndefined();
+});
+
 it("lets a difference spread only through a snapshot that its node has logged as unverified", () => {
   const differences = new DifferenceCheck();
   differences.plant({ node: 3, group: GROUP, index: 10 });

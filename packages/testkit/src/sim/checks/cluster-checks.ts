@@ -199,6 +199,7 @@ export class ClusterChecks {
         // A move between two disks of the node removes only one of two copies.
         if (node.foldersOf(group).some((folder) => folder !== path)) return;
         this.guard(() => this.#consensus.deleted(image.node, group));
+        this.differences.deleted(image.node, group);
       },
       onViolation,
     });

@@ -59,6 +59,13 @@ export class DifferenceCheck {
     this.#decided.add(groupName(group));
   }
 
+  /** Call when a node deletes its replica. The difference ends with the last replica that carries it. */
+  deleted(node: NodeId, group: GroupNumber): void {
+    if (this.#open?.group !== group) return;
+    this.#carriers.delete(node);
+    if (this.#carriers.size === 0) this.#open = undefined;
+  }
+
   /** Closes the open difference if it has spread to all of these nodes, because no comparison can detect it then. */
   endIfEverywhere(members: readonly NodeId[]): void {
     if (this.#open === undefined || !members.every((node) => this.#carriers.has(node))) return;
