@@ -79,9 +79,11 @@ async function compare(
   const upgraded = others.at(-1) as Outcome;
   report.addQuery(query, expected);
   const exceptions = new Set<string>();
+  const runVariant = async (text: string) => (text === query.text ? undefined : clients[0]?.run({ ...query, text }));
   // Conditions now truncate a time that is finer than the precision, so the release must be given the truncated one.
-  const truncated = { ...query, text: query.text.replaceAll(/(?<=\d)500u/g, "000u") };
-  const ofTruncated = truncated.text === query.text ? undefined : await clients[0]?.run(truncated);
+  const ofTruncated = await runVariant(query.text.replaceAll(/(?<=\d)500u/g, "000u"));
+  const shorterAges = query.text.replaceAll(/(?<=locf\(\w+, )\d+/g, (ticks) => `${BigInt(ticks) - 1n}`);
+  const withShorterAges = (await runVariant(shorterAges)) ?? expected;
   const differences: Difference[] = [];
   for (const [at, coordinator] of COORDINATORS.entries()) {
     const actual = others[at] as Outcome;
@@ -91,7 +93,7 @@ async function compare(
       coordinator !== "released" && ofTruncated && firstDifference(query, ofTruncated, actual) === undefined;
     const exception = isTruncated
       ? "a condition truncates its time"
-      : exceptionFor({ query, expected, actual, upgraded, difference, coordinator, hasEqualFiles });
+      : exceptionFor({ query, expected, actual, upgraded, withShorterAges, difference, coordinator, hasEqualFiles });
     if (exception === undefined)
       differences.push({ ...difference, text: `${TITLES[coordinator]}: ${difference.text}` });
     else exceptions.add(exception);

@@ -14,6 +14,8 @@ interface Comparison {
   readonly actual: Outcome;
   /** The outcome in the current cluster. */
   readonly upgraded: Outcome;
+  /** The release's outcome if each maximum age of `locf` is one tick shorter. */
+  readonly withShorterAges: Outcome;
   readonly difference: Difference;
   readonly coordinator: "released" | "mixed" | "current";
   readonly hasEqualFiles: boolean;
@@ -109,7 +111,7 @@ function isOverTime(column = ""): boolean {
 }
 
 /** The other columns of such a query must be equal, and a maximum cannot fall. The first cell of a row is its time. */
-function differsOnlyInLocfOverTime({ query, expected, actual, coordinator }: Comparison): boolean {
+function differsOnlyInLocfOverTime({ query, expected, actual, withShorterAges, coordinator }: Comparison): boolean {
   const columns = ["", ...expected.columns];
   if (coordinator === "released" || !columns.some(isOverTime)) return false;
   const otherCells = (row: readonly Cell[]): readonly Cell[] => row.filter((_, at) => !isOverTime(columns[at]));
@@ -122,13 +124,16 @@ function differsOnlyInLocfOverTime({ query, expected, actual, coordinator }: Com
   const rows = actual.rows.filter(
     (row) => !query.text.includes("ALIGN BY TAGS") || sets.has(setOf(row)) || !row.every(isEmpty),
   );
-  const lowersMaximum = expected.rows.some((cells, row) =>
-    cells.some(
-      (cell, at) =>
-        cell !== null && columns[at]?.startsWith("max_value") && Number(rows[row]?.[at] ?? -Infinity) < Number(cell),
-    ),
-  );
-  if (lowersMaximum) return false;
+  const lowersMaximumOf = (outcome: Outcome): boolean =>
+    outcome.error !== undefined ||
+    outcome.rows.some((cells, row) =>
+      cells.some(
+        (cell, at) =>
+          cell !== null && columns[at]?.startsWith("max_value") && Number(rows[row]?.[at] ?? -Infinity) < Number(cell),
+      ),
+    );
+  // The release counts a value at the moment of its expiry, if another series has a point there.
+  if (lowersMaximumOf(expected) && lowersMaximumOf(withShorterAges)) return false;
   const reference = { ...expected, rows: expected.rows.map(otherCells) };
   return firstDifference(query, reference, { ...actual, rows: rows.map(otherCells) }) === undefined;
 }
