@@ -3,7 +3,7 @@ import { SeededRandom } from "../random/seeded-random.ts";
 import { callGood } from "./call-good.ts";
 import { AnswerCheck } from "./checks/answer-check.ts";
 import type { Coverage } from "./coverage.ts";
-import { DamagedLogs } from "./damaged-logs.ts";
+import { isMarkedDamaged } from "./damage-marks.ts";
 import { judgeEnd, mayRefuseJoin } from "./endings.ts";
 import { rotAllFiles, rotOnTwo } from "./faults/disk-faults.ts";
 import { createScene, type Scene } from "./faults/fault.ts";
@@ -124,7 +124,6 @@ export class Simulation {
   /** The ids of the nodes that have served at least once. */
   readonly #served = new Set<NodeId>();
   readonly #answers = new Map<SimNode, AnswerCheck>();
-  readonly #damagedLogs = new DamagedLogs();
   readonly #coverage: Coverage;
   #hasFormed = false;
   #firstLeaders = 0;
@@ -154,7 +153,6 @@ export class Simulation {
     coverage.add("node of an earlier version", old);
     for (const node of this.cluster.nodes) this.#watch(node);
     watchLogs(this.cluster, (line) => countLogLine(line, coverage));
-    watchLogs(this.cluster, (line) => this.#damagedLogs.look(line));
     this.scene = createScene({
       cluster: this.cluster,
       random: random.fork(),
@@ -295,7 +293,7 @@ export class Simulation {
       const isWhole = groups.every((group) => {
         const found = cluster.replica(group);
         if (found === undefined) return true;
-        if (this.#damagedLogs.has(node, group)) return false;
+        if (isMarkedDamaged(node, group)) return false;
         const { mayVote, applied, commit } = found.raft.status();
         return mayVote && applied === commit && (found.storage?.damagedFiles().length ?? 0) === 0;
       });

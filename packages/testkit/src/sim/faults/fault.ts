@@ -2,6 +2,7 @@ import { META_GROUP } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { DifferenceCheck } from "../checks/difference-check.ts";
 import type { Violation } from "../checks/violation.ts";
+import { isMarkedDamaged } from "../damage-marks.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Troubles } from "./troubles.ts";
@@ -148,6 +149,7 @@ export function canSpareCopies({ cluster, damaged }: Scene): boolean {
       const { voters, votersOutgoing, learners } = status.configuration;
       return (
         status.mayVote &&
+        !isMarkedDamaged(node, group) &&
         voters.length > 2 &&
         votersOutgoing.length === 0 &&
         (learners.length === 0 || group === META_GROUP) &&
