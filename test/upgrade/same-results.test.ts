@@ -3,7 +3,7 @@ import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Client, type Outcome, type Query } from "./same-results/client.ts";
 import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
-import { type Difference, exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
+import { type Difference, exceptionFor, firstDifference, isAnalyzed, shortenAges } from "./same-results/compare.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
 
 const QUERIES = Number(process.env["QUERIES"] ?? amount(100, 4000));
@@ -82,8 +82,7 @@ async function compare(
   const runVariant = async (text: string) => (text === query.text ? undefined : clients[0]?.run({ ...query, text }));
   // Conditions now truncate a time that is finer than the precision, so the release must be given the truncated one.
   const ofTruncated = await runVariant(query.text.replaceAll(/(?<=\d)500u/g, "000u"));
-  const shorterAges = query.text.replaceAll(/(?<=locf\(\w+, )\d+/g, (ticks) => `${BigInt(ticks) - 1n}`);
-  const withShorterAges = (await runVariant(shorterAges)) ?? expected;
+  const withShorterAges = (await runVariant(shortenAges(query.text))) ?? expected;
   const differences: Difference[] = [];
   for (const [at, coordinator] of COORDINATORS.entries()) {
     const actual = others[at] as Outcome;

@@ -14,7 +14,7 @@ interface Comparison {
   readonly actual: Outcome;
   /** The outcome in the current cluster. */
   readonly upgraded: Outcome;
-  /** The release's outcome if each maximum age of `locf` is one tick shorter. */
+  /** The release's outcome for `shortenAges` of the query. */
   readonly withShorterAges: Outcome;
   readonly difference: Difference;
   readonly coordinator: "released" | "mixed" | "current";
@@ -110,7 +110,20 @@ function isOverTime(column = ""): boolean {
   return /^(?:max_value|integral)\([^a-z]*\) [A-Z]/.test(column.replaceAll(/locf\([^)]*\)/g, ""));
 }
 
-/** The other columns of such a query must be equal, and a maximum cannot fall. The first cell of a row is its time. */
+/**
+ * The release counts a value at the moment of its expiry, if another series has a point there. With a maximum age that is
+ * one tick shorter, it does not. An age of 0 is refused, and the ages in WHERE have kept their meaning.
+ */
+export function shortenAges(text: string): string {
+  return text.replaceAll(/(?<=locf\(\w+, )\d+(?=.* FROM )/g, (ticks) =>
+    ticks === "1" ? ticks : `${BigInt(ticks) - 1n}`,
+  );
+}
+
+/**
+ * The other columns of such a query must be equal. A maximum cannot fall below the release's result with shorter ages.
+ * The first cell of a row is its time.
+ */
 function differsOnlyInLocfOverTime({ query, expected, actual, withShorterAges, coordinator }: Comparison): boolean {
   const columns = ["", ...expected.columns];
   if (coordinator === "released" || !columns.some(isOverTime)) return false;
@@ -132,7 +145,6 @@ function differsOnlyInLocfOverTime({ query, expected, actual, withShorterAges, c
           cell !== null && columns[at]?.startsWith("max_value") && Number(rows[row]?.[at] ?? -Infinity) < Number(cell),
       ),
     );
-  // The release counts a value at the moment of its expiry, if another series has a point there.
   if (lowersMaximumOf(expected) && lowersMaximumOf(withShorterAges)) return false;
   const reference = { ...expected, rows: expected.rows.map(otherCells) };
   return firstDifference(query, reference, { ...actual, rows: rows.map(otherCells) }) === undefined;
