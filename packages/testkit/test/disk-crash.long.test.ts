@@ -204,6 +204,28 @@ describe("names after the loss of power", () => {
     }
     expect(lost).toEqual(new Set([true, false]));
   });
+
+  it.each([0, 100, SECTOR, 4 * SECTOR])(
+    "keeps what was rewritten and synced after a failed datasync at a size of %i bytes",
+    async (size) => {
+      for (let seed = 1; seed <= 10; seed++) {
+        const { world, machine, process } = started(seed);
+        const file = await run(world, process.disk.open("/d/f", "create"));
+        await run(world, process.disk.syncDir("/d"));
+        await run(world, file.write([new Uint8Array(4 * SECTOR).fill(2)], 0));
+        await run(world, file.datasync());
+        await run(world, file.truncate(size));
+        machine.disk.device.fail({ operation: "datasync" });
+        await expect(run(world, file.datasync())).rejects.toMatchObject({ code: "DISK_IO" });
+        const again = await run(world, process.disk.open("/d/f", "readWrite"));
+        const rewritten = new Uint8Array(4 * SECTOR).fill(7);
+        await run(world, again.write([rewritten], 0));
+        await run(world, again.datasync());
+        machine.losePower();
+        expect(machine.disk.content("/d/f")).toEqual(rewritten);
+      }
+    },
+  );
 });
 
 describe("a disk", () => {

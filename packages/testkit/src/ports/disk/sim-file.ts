@@ -69,9 +69,10 @@ export class SimFile {
   #remember(from: number, to: number): void {
     this.#changed = true;
     const { sizeBefore, before } = this.#current;
-    const end = Math.min(sectorsOf(to), sectorsOf(sizeBefore));
-    for (let sector = Math.floor(from / SECTOR_BYTES); sector < end; sector++) {
-      if (before.has(sector)) continue;
+    for (let sector = Math.floor(from / SECTOR_BYTES), end = sectorsOf(to); sector < end; sector++) {
+      // A sector beyond the end has old content only if the datasync of its truncation failed.
+      const hasOldContent = sector < sectorsOf(sizeBefore) || this.#lost.has(sector);
+      if (!hasOldContent || before.has(sector)) continue;
       before.set(sector, this.#lost.get(sector) ?? this.#sector(sector));
       this.#lost.delete(sector);
     }
