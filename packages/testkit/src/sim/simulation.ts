@@ -204,6 +204,9 @@ export class Simulation {
       damage.repair();
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
+    // A node with an empty disk asks to join, which members with full disks refuse before they recognize its address.
+    else if (error.code === "DISK_FULL" && this.scene.strangers.has(node) && mayRefuseJoin(error, this.nemesis.counts))
+      this.#coverage.add("stranger refused");
     // The cluster could not admit the node for a while. It is restarted and retries.
     else if (this.cluster.checks.idOf(node) === 0 && mayRefuseJoin(error, this.nemesis.counts))
       this.#coverage.add("join given up");
