@@ -21,7 +21,7 @@
   <name>Ringtide</name>
   <description>Ringtide time-series database</description>
 
-  <env name="RINGTIDE" value="C:\ringtide-0.6.0"/>
+  <env name="RINGTIDE" value="C:\ringtide-0.7.0"/>
   <workingdirectory>%BASE%</workingdirectory>
   <executable>%RINGTIDE%\bin\ringtide.cmd</executable>
   <startarguments>start --single</startarguments>

@@ -6,7 +6,7 @@ images:
   # Build the image from the Dockerfile, and push it to your registry.
   - name: ringtide
     newName: registry.example.com/ringtide
-    newTag: 0.6.0
+    newTag: 0.7.0
 replicas:
   # At least 3. Before you lower it, remove the highest-numbered nodes from the cluster.
   - name: ringtide

@@ -5,8 +5,8 @@ import { VERSION } from "./version.ts";
  * The cluster version that introduces each feature: from that version on, all members support it. A node checks this
  * before it sends anything new or writes it to a log.
  *
- * Versions 1 to 5 are released (0.1.0 to 0.5.0) and must not gain features, because a released node would report the
- * version without supporting them. Anything new between nodes or on disk belongs to version 6.
+ * Versions 1 to 6 are released (0.1.0 to 0.6.0) and must not gain features, because a released node would report the
+ * version without supporting them. Anything new between nodes or on disk belongs to version 7.
  */
 export const FEATURES = {
   /** Commands that change cluster membership and replica placement. */

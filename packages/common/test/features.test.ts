@@ -18,6 +18,11 @@ const RELEASED = {
     lostNodes deadNodes linkReports sparseHeartbeats batchedReads leaderSites weights metaVoters longPaths wholeNames
     influxContinuousQueries alerts damagedSnapshots mqttRules dashboards skippedSeries rowBatches widening heldValues
     influxqlReads localTime retentionPolicies deletions emptiedDevices databaseGrants archives tables`,
+  6: `
+    swappedAddresses continuousHistory meters echoedPings correctedBackupTimes fleetComparisons queryFindings heldGaps
+    mqttEvents keyedTargets quotedNames composedClauses limitedSeries numericWidening deletedRows policyDefaults
+    deviceTags matchedSeries deletionOwners alertBlindSpots checkedDrops alertHistory alertManagement alertConditions
+    dashboardCharts shortenedProbations`,
 };
 
 it.each(Object.entries(RELEASED))("cluster version %s is released, and keeps its features", (version, released) => {

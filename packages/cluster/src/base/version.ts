@@ -4,12 +4,12 @@ import { RingtideError } from "@ringtide/common";
  * The cluster version determines what members may send to each other and write to their logs. It increases only when
  * all members support the newer one, so nodes of two releases understand each other and return the same results.
  *
- * Versions 1 to 5 were released as 0.1.0 to 0.5.0, and never change. Anything new on the wire or on disk
- * belongs to version 6, and is listed in `common/src/features.ts`.
+ * Versions 1 to 6 were released as 0.1.0 to 0.6.0, and never change. Anything new on the wire or on disk
+ * belongs to version 7, and is listed in `common/src/features.ts`.
  */
-export type ClusterVersion = 1 | 2 | 3 | 4 | 5 | 6;
+export type ClusterVersion = 1 | 2 | 3 | 4 | 5 | 6 | 7;
 
-export const NEWEST_CLUSTER_VERSION: ClusterVersion = 6;
+export const NEWEST_CLUSTER_VERSION: ClusterVersion = 7;
 
 /** Validates a version from a log or a stored state. Throws FORMAT_UNKNOWN if this release is too old for it. */
 export function knownClusterVersion(version: number): ClusterVersion {

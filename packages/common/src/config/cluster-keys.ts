@@ -80,7 +80,7 @@ export const CLUSTER_KEYS = {
     agree: "always",
     help: "Name of the cluster. Nodes with a different name are rejected.",
   }),
-  hold_upgrade_at: choice("none", ["none", "0.4.0", "0.5.0"], {
+  hold_upgrade_at: choice("none", ["none", "0.4.0", "0.5.0", "0.6.0"], {
     help: "Keeps the cluster at this release's formats, so that you can return to it. Set it before you upgrade a node (docs/upgrading.md).",
   }),
   rpc_compression_enable: boolean(false, {
