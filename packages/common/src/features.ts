@@ -223,6 +223,12 @@ export const FEATURES = {
   dashboardCharts: 6,
   /** The plan can shorten a probation that a wrong clock has dated in the future. */
   shortenedProbations: 6,
+  /** A deletion removes from exported tables only the rows that were visible in the cluster. */
+  visibleExportDeletions: 7,
+  /** The list of deletions records those that an UNDO could not finish, and a later UNDO resumes them. */
+  resumedUndo: 7,
+  /** A deletion by value can have ranges of several consecutive rows. */
+  deletedRuns: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
