@@ -205,7 +205,7 @@ function numberOf({ kind, text, place }: Extract<Operand, { text: string }>): Li
   const integer = kind === "integer" ? parseInt64(text) : undefined;
   if (integer !== undefined) return { kind: "integer", value: integer };
   const value = Number(text);
-  if (Number.isFinite(value)) return { kind: "decimal", value };
+  if (Number.isFinite(value) || text.endsWith("Infinity")) return { kind: "decimal", value };
   throw new Fault("VALUE_OUT_OF_RANGE", place, `${shorten(text)} does not fit in a DOUBLE`);
 }
 
