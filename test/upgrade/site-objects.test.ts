@@ -7,6 +7,7 @@ import { portsFor } from "../support/ports.ts";
 import { wallClockOptions } from "../support/wall-clock.ts";
 import { readSiteObjects } from "./dataset/site.ts";
 import { answerOf, firstColumn } from "./support/answers.ts";
+import { expectWorksObjects, useStoredWorks } from "./support/stored-works.ts";
 import { copyOf, MAX_NODES, releasedDirectories, VERSIONS } from "./support/versions.ts";
 
 const HOUR_MS = 3_600_000;
@@ -16,7 +17,7 @@ const recordOf = (name: string): string => `${VERSIONS}/${name}.site.json`;
 it.for(releasedDirectories().filter(({ name }) => existsSync(recordOf(name))))(
   "$name keeps its policies, rules and dashboards, and its deletions can be undone",
   async (released) => {
-    const { writtenMs, objects } = JSON.parse(readFileSync(recordOf(released.name), "utf8"));
+    const { writtenMs, objects, works } = JSON.parse(readFileSync(recordOf(released.name), "utf8"));
     // Deletions can be undone for a day only.
     vi.stubEnv("NODE_OPTIONS", wallClockOptions(writtenMs + HOUR_MS));
     onTestFinished(() => void vi.unstubAllEnvs());
@@ -33,7 +34,11 @@ it.for(releasedDirectories().filter(({ name }) => existsSync(recordOf(name))))(
     onTestFinished(() => session.close());
 
     for (const node of cluster.nodes) await expect.poll(() => readSiteObjects(node)).toEqual(objects);
-    expect(firstColumn(await answerOf(session, "SHOW ALERTS"))).toEqual(["overload"]);
+    expect(firstColumn(await answerOf(session, "SHOW ALERTS"))).toContain("overload");
+    if (works !== undefined) {
+      for (const node of cluster.nodes) await expectWorksObjects(node, session, works);
+      await useStoredWorks(session);
+    }
 
     const { rows } = await answerOf(session, "SHOW DELETIONS");
     const numbers = rows.filter((row) => row.join().includes("root.site.undone")).map(([number]) => number);

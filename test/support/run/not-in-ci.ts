@@ -12,7 +12,7 @@ export interface SlowTests {
 export const SLOW_TESTS: readonly SlowTests[] = [
   // CI always upgrades from the oldest and the two newest releases, and opens the directories and backups of all.
   {
-    files: "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts",
+    files: "test/upgrade/rolling/{c8c11993,7e4ced9c,24583581}.test.ts",
     packages: ["cluster", "engine", "raft", "raftlog", "proto"],
   },
   { files: "test/upgrade/{batched-reads,large-last,resumed-reads,same-results}.test.ts", packages: ["query"] },

@@ -42,7 +42,7 @@ export const SITE_TAIL: readonly Step[] = [
   "DELETE TIMESERIES root.site.undone.logged",
 ];
 
-async function post(node: SiteNode, path: string, body: string | URLSearchParams): Promise<unknown> {
+export async function post(node: SiteNode, path: string, body: string | URLSearchParams): Promise<unknown> {
   const response = await fetch(`http://${node.http}${path}`, {
     method: "POST",
     body,
@@ -53,13 +53,13 @@ async function post(node: SiteNode, path: string, body: string | URLSearchParams
   return text === "" ? undefined : JSON.parse(text);
 }
 
-function influxql(node: SiteNode, statements: readonly string[]): Promise<unknown> {
-  return post(node, "/query", new URLSearchParams({ db: "meters", q: statements.join(";") }));
+export function influxql(node: SiteNode, db: string, statements: readonly string[]): Promise<unknown> {
+  return post(node, "/query", new URLSearchParams({ db, q: statements.join(";") }));
 }
 
 /** Creates the objects that SQL cannot create. */
 export async function writeSiteObjects(node: SiteNode): Promise<void> {
-  await influxql(node, [
+  await influxql(node, "meters", [
     "CREATE DATABASE meters WITH DURATION INF NAME raw",
     "CREATE RETENTION POLICY century ON meters DURATION 5200w REPLICATION 1",
     "CREATE USER billing WITH PASSWORD 'a secret'",
@@ -72,19 +72,23 @@ export async function writeSiteObjects(node: SiteNode): Promise<void> {
   await post(node, "/console/save-dashboard", JSON.stringify({ id: "hall", revision: 0, dashboard: DASHBOARD }));
 }
 
-/** Reads the objects of `writeSiteObjects`. */
-export async function readSiteObjects(node: SiteNode): Promise<object> {
-  const dashboard = await fetch(`http://${node.http}/console/dashboard?id=hall`, {
+export async function dashboardOf(node: SiteNode, id: string): Promise<unknown> {
+  const response = await fetch(`http://${node.http}/console/dashboard?id=${id}`, {
     headers: { "ringtide-console": "1", connection: "close" },
   });
+  return response.json();
+}
+
+/** Reads the objects of `writeSiteObjects`. */
+export async function readSiteObjects(node: SiteNode): Promise<object> {
   return {
-    influxql: await influxql(node, [
+    influxql: await influxql(node, "meters", [
       "SHOW RETENTION POLICIES",
       "SHOW GRANTS FOR billing",
       "SHOW CONTINUOUS QUERIES",
       "SELECT * FROM power",
     ]),
     mqttRules: await operate(parseAddress(node.rpc), { do: "mqttRules" }),
-    dashboard: await dashboard.json(),
+    dashboard: await dashboardOf(node, "hall"),
   };
 }

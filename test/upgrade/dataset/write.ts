@@ -4,6 +4,7 @@ import { FILES, MERGED, type Step, TAIL } from "./odd.ts";
 import { DEVICES, ROWS, regularTablet } from "./regular.ts";
 import { SCHEMA_FILES, SCHEMA_MERGED, SCHEMA_TAIL } from "./schema.ts";
 import { SITE_FILES, SITE_MERGED, SITE_TAIL } from "./site.ts";
+import { WORKS_FILES, WORKS_MERGED, WORKS_TAIL } from "./works.ts";
 
 /** What `writeDataset` needs from a cluster and its client library, of any version. */
 export interface Writing {
@@ -37,11 +38,11 @@ async function regular({ session, tabletFromArrays }: Writing, from: number, to:
 /** Writes the data set: first compacted files, then uncompacted files, then rows that are only in the log. */
 export async function writeDataset(writing: Writing, withRegular: boolean): Promise<void> {
   if (withRegular) await regular(writing, 0, MERGED_ROWS);
-  await steps(writing, [...SCHEMA_MERGED, ...FLEET_MERGED, ...SITE_MERGED, ...MERGED]);
+  await steps(writing, [...SCHEMA_MERGED, ...FLEET_MERGED, ...SITE_MERGED, ...WORKS_MERGED, ...MERGED]);
   await writing.merged();
   if (withRegular) await regular(writing, MERGED_ROWS, FILE_ROWS);
-  await steps(writing, [...SCHEMA_FILES, ...FLEET_FILES, ...SITE_FILES, ...FILES]);
+  await steps(writing, [...SCHEMA_FILES, ...FLEET_FILES, ...SITE_FILES, ...WORKS_FILES, ...FILES]);
   await writing.restart();
   if (withRegular) await regular(writing, FILE_ROWS, ROWS);
-  await steps(writing, [...SCHEMA_TAIL, ...FLEET_TAIL, ...SITE_TAIL, ...TAIL]);
+  await steps(writing, [...SCHEMA_TAIL, ...FLEET_TAIL, ...SITE_TAIL, ...WORKS_TAIL, ...TAIL]);
 }

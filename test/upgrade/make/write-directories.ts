@@ -5,6 +5,7 @@ import { FLEET_QUERIES } from "../dataset/fleet.ts";
 import { checkRegular, readOdd } from "../dataset/read.ts";
 import { SCHEMA_QUERIES } from "../dataset/schema.ts";
 import { RECEIVERS, readSiteObjects, type SiteNode, writeSiteObjects } from "../dataset/site.ts";
+import { readWorksObjects, WORKS_QUERIES, writeWorksObjects } from "../dataset/works.ts";
 import { writeDataset } from "../dataset/write.ts";
 import { answerOf } from "../support/answers.ts";
 import { merged } from "../support/merged.ts";
@@ -65,6 +66,7 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       const node = cluster.node(1) as SiteNode;
       await writeSiteObjects(node);
       const session = await connect({ addresses: cluster.addresses });
+      await writeWorksObjects(node, session);
       const restart = async () => {
         await cluster.control("stop");
         await cluster.control("start");
@@ -73,10 +75,11 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       await writeDataset(writing, kind.withRegular);
       if (kind.withRegular) await checkRegular(session);
       const answers = await readOdd(session, { consistency: "strong" });
-      for (const query of [...SCHEMA_QUERIES, ...FLEET_QUERIES])
+      for (const query of [...SCHEMA_QUERIES, ...FLEET_QUERIES, ...WORKS_QUERIES])
         answers.push(await answerOf(session, query, { consistency: "strong" }));
       writeFileSync(`${target}.jsonl`, answers.map((answer) => `${JSON.stringify(answer)}\n`).join(""));
-      const site = { writtenMs: Date.now(), objects: await readSiteObjects(node) };
+      const works = await readWorksObjects(node, session);
+      const site = { writtenMs: Date.now(), objects: await readSiteObjects(node), works };
       writeFileSync(`${target}.site.json`, JSON.stringify(site));
       await session.close();
       if (kind.end === "stop") await cluster.control("stop");

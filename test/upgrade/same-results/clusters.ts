@@ -2,6 +2,7 @@ import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Session } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import type { Writer } from "@ringtide/testkit/sql-model/write-series";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
@@ -76,7 +77,11 @@ export class Clusters implements Writer {
       startCluster(programs, "released", "today"),
       startCluster(programs, "today", "today"),
     ]);
-    await Promise.all([untilVersion(released, 5), untilVersion(mixed, 5), untilVersion(current, 6)]);
+    await Promise.all([
+      untilVersion(released, 5),
+      untilVersion(mixed, 5),
+      untilVersion(current, NEWEST_CLUSTER_VERSION),
+    ]);
     return new Clusters(released, mixed, current);
   }
 

@@ -13,6 +13,7 @@ const RELEASES: Readonly<Record<string, Release>> = {
   "7e4ced9c": { number: "0.3.0", clusterVersion: 3 },
   "24583581": { number: "0.4.0", clusterVersion: 4 },
   f7d665ff: { number: "0.5.0", clusterVersion: 5 },
+  baef76a0c: { number: "0.6.0", clusterVersion: 6 },
 };
 
 export function releaseOf(commit: string): Release {
