@@ -1,4 +1,4 @@
-/* Each connection takes a file descriptor, so the client ports of a node share what the open file limit leaves them. */
+/* Each connection takes a file descriptor, so the ports of a node share what the open file limit leaves them. */
 
 import type { Socket } from "node:net";
 import { type Clock, RingtideError } from "@ringtide/common";
@@ -137,6 +137,62 @@ export class PortBudget {
       this.#reports.aboveLimit(excess.remote, excess.refusal.message);
     }
     return excess.refusal;
+  }
+}
+
+export interface PeerLimits {
+  /** The number of connections of other nodes for which descriptors are reserved. */
+  readonly reserved: () => number;
+  /** The number of further connections, whose callers have not been authorized or have found no place. */
+  readonly spare: number;
+  /** Authorized callers beyond `reserved` take the free places of clients. */
+  readonly clients: ConnectionBudget | undefined;
+}
+
+/**
+ * The limit on the connections of a node's internal ports together. A connection gets a lasting place with its first
+ * authorized call. Of the others, the oldest is closed for a new one, so that idle connections cannot keep a node out.
+ */
+export class PeerBudget {
+  readonly #limits: PeerLimits;
+  readonly #placed = new Set<Socket>();
+  /** By the port's number and the caller's `address:port`, oldest first. */
+  readonly #unplaced = new Map<string, { readonly socket: Socket; readonly reports: PortReports }>();
+
+  constructor(limits: PeerLimits) {
+    this.#limits = limits;
+  }
+
+  add(socket: Socket, port: number, reports: PortReports): void {
+    const key = `${port} ${remoteOf(socket)}`;
+    // Connections that were reset before they were accepted have no address, and therefore the same key.
+    this.#unplaced.get(key)?.socket.destroy();
+    this.#unplaced.set(key, { socket, reports });
+    socket.once("close", () => {
+      if (this.#unplaced.get(key)?.socket === socket) this.#unplaced.delete(key);
+      this.#placed.delete(socket);
+      this.#limits.clients?.admitted.delete(socket);
+    });
+    // After a restart, all other nodes connect at once.
+    const limit = this.#limits.spare + Math.max(0, this.#limits.reserved() - this.#placed.size);
+    for (const [oldestKey, oldest] of this.#unplaced) {
+      if (this.#unplaced.size <= limit) break;
+      this.#unplaced.delete(oldestKey);
+      oldest.reports.aboveLimit(remoteOf(oldest.socket), "this internal port needs its place for other nodes");
+      oldest.socket.destroy();
+    }
+  }
+
+  /** Call it when a call on the connection has been authorized. */
+  authorized(port: number, remote: string): void {
+    const key = `${port} ${remote}`;
+    const socket = this.#unplaced.get(key)?.socket;
+    if (socket === undefined) return;
+    const { reserved, clients } = this.#limits;
+    if (clients === undefined || this.#placed.size < reserved()) this.#placed.add(socket);
+    else if (clients.admitted.size < clients.limit()) clients.admitted.add(socket);
+    else return;
+    this.#unplaced.delete(key);
   }
 }
 

@@ -1,7 +1,7 @@
 export { listenWhenFree } from "./busy-ports.ts";
 export type { CallTls, ClientTls } from "./call-tls.ts";
 export { Certificates, certificateState } from "./certificates.ts";
-export { ConnectionBudget, remoteOf, SPARE_CONNECTIONS_PER_PORT } from "./connection-budget.ts";
+export { ConnectionBudget, PeerBudget, remoteOf, SPARE_CONNECTIONS_PER_PORT } from "./connection-budget.ts";
 export { endpointPort, type OpenEndpointPort, openOptional } from "./endpoint-port.ts";
 export type { CertificateValidity } from "./key-material.ts";
 export type { FallbackConnection, FallbackProtocol } from "./listener.ts";

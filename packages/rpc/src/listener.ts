@@ -214,6 +214,9 @@ class GrpcListener implements Listener, CallHost {
     }
     if (path !== undefined) this.#checkBudget(caller, path);
     this.#options.authorize?.(caller);
+    // Without a secret, a client that was given the wrong port passes `authorize` too.
+    if (path?.startsWith(`/${this.#options.service}/`))
+      this.#environment.ports.rules.peers?.authorized(this.address.port, caller.remote);
   }
 
   #checkBudget({ remote }: Caller, path: string): void {

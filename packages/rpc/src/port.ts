@@ -2,7 +2,7 @@ import { BlockList, type Server, type Socket } from "node:net";
 import type { Address, Network } from "@ringtide/common";
 import { listenWhenFree } from "./busy-ports.ts";
 import type { Certificates } from "./certificates.ts";
-import { type ConnectionBudget, PortBudget, remoteOf } from "./connection-budget.ts";
+import { type ConnectionBudget, type PeerBudget, PortBudget, remoteOf } from "./connection-budget.ts";
 import { type PortEnvironment, PortReports } from "./port-reports.ts";
 import { TLS_HANDSHAKE } from "./settings.ts";
 import { TlsServer } from "./tls-server.ts";
@@ -12,8 +12,10 @@ export interface PortRules {
   /** The allowlist. An empty list allows all addresses. */
   readonly allowed?: readonly Network[];
   readonly tls?: PortTls;
-  /** The limit that the port shares with others. */
+  /** The limit that a client port shares with others. */
   readonly budget?: ConnectionBudget | undefined;
+  /** The limit that an internal port shares with others. */
+  readonly peers?: PeerBudget | undefined;
 }
 
 export interface PortTls {
@@ -131,6 +133,7 @@ class GuardedPort implements Port {
       return;
     }
     this.budget?.add(socket);
+    this.#rules.peers?.add(socket, this.address.port, this.reports);
     if (this.#tls === undefined) this.#serve(socket);
     else this.#awaitFirstByte(socket, this.#tls);
   }

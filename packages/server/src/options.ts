@@ -16,6 +16,9 @@ import type { NodeOptions } from "./node-options.ts";
 /** Long enough to bridge the pauses of a backfill or of a script that deletes rows. */
 const COMPACTION_QUIET_MS = 600_000;
 
+/** Per internal port. It is far above what `PeerBudget` leaves to idle connections, so that they cannot fill a port. */
+const MAX_PEER_CONNECTIONS = 10_000;
+
 const DAY_MS = 86_400_000;
 /** A series that has a device to itself takes about half of this. The rest of the heap is for writes and queries. */
 const HEAP_BYTES_PER_SERIES = 1024;
@@ -65,7 +68,7 @@ export function clusterOptions(
     ...clusterLimits(config, others.heapLimitBytes),
     commitDelayMs: config.commitDelayMs,
     diskLowWaterBytes: config.diskLowWaterBytes,
-    maxConnections: config.maxConcurrentClientNum,
+    maxConnections: MAX_PEER_CONNECTIONS,
     ...logOptions(config),
     ...groupBudgets(config),
     compactionFiles: config.compactionFiles,

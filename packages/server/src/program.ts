@@ -169,7 +169,7 @@ async function openResources(
   const openFiles = limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk });
   if (openFiles !== undefined)
     environment.logger.info("open file limit", { limit, maxClientConnections: openFiles.connections.limit() });
-  const rules = await openEndpointRules(config, home, environment, openFiles?.connections);
+  const rules = await openEndpointRules(config, home, environment, openFiles);
   const sockets = new RealSockets(config, rules, environment);
   const fallbackProtocolOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
   const net = createNet({ ...environment, ...rules.net, fallbackProtocolOf });

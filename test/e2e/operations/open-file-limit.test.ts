@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { readdirSync, renameSync } from "node:fs";
+import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import { addressOf } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
@@ -34,6 +35,13 @@ async function openSocket(address: string): Promise<Socket> {
   onTestFinished(() => void socket.destroy());
   await once(socket, "connect");
   return socket.on("error", () => socket.destroy()).resume();
+}
+
+async function openHttp2(port: number): Promise<void> {
+  const session = connectHttp2(`http://${HOST}:${port}`);
+  onTestFinished(() => session.destroy());
+  await once(session, "remoteSettings");
+  session.on("error", () => session.destroy());
 }
 
 /** Returns the socket of an MQTT 5 device, and "accepted" or the reason why it was not. */
@@ -104,6 +112,38 @@ it.runIf(process.platform === "linux")(
 
     for (const { socket } of devices) socket.destroy();
     await expect.poll(async () => (await connectDevice(node, "late")).outcome).toBe("accepted");
+  },
+);
+
+it.runIf(process.platform === "linux")(
+  "idle connections to the internal ports leave room for storage, clients and members",
+  async () => {
+    const {
+      nodes: [node, peer],
+    } = await nodesOn([HOST, HOST]);
+    await Promise.all([start(node, 1024, {}), peer.startAs("today")]);
+    const session = await sessionAt(node);
+    await session.execute("INSERT INTO root.a.d(timestamp, s) VALUES (1, 1)");
+    const { meta, data } = node.spec.ports;
+    const expectFlush = async (): Promise<void> => {
+      expect(readdirSync(`/proc/${node.pid}/fd`).length).toBeLessThan(900);
+      await Promise.race([session.execute("FLUSH"), node.ended]);
+      expect(node.output.match(/.*EMFILE.*/)?.[0]).toBeUndefined();
+    };
+
+    for (let i = 0; i < 1100; i++) await openSocket(`${HOST}:${meta}`);
+    await expectFlush();
+    // These complete the HTTP/2 handshake and answer pings, so no timeout closes them.
+    for (const port of [meta, meta + 1, data, data + 1]) for (let i = 0; i < 300; i++) await openHttp2(port);
+    await expectFlush();
+    await (await sessionAt(node)).execute("SHOW VERSION");
+    expect(await node.page("/metrics")).toMatch(/^ringtide_client_connections 1?\d$/m);
+
+    // A write needs both nodes.
+    await peer.kill();
+    await peer.startAs("today");
+    await session.execute("INSERT INTO root.a.d(timestamp, s) VALUES (2, 2)");
+    await expectFlush();
   },
 );
 

@@ -87,7 +87,11 @@ export const CLUSTER_KEYS = {
     agree: "always",
     help: "Compresses calls between nodes. Blocks are already encoded, so this helps only on slow networks.",
   }),
-  max_concurrent_client_num: integer(10000, { min: 1, max: 1_000_000 }, { help: "Maximum connections per port." }),
+  max_concurrent_client_num: integer(
+    10000,
+    { min: 1, max: 1_000_000 },
+    { help: "Maximum connections per client port." },
+  ),
   audit_log: text("", "a path", anyText, {
     help: "File that records logins, rejected requests, user changes and deletions. Empty: the node's log.",
   }),

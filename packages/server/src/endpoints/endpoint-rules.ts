@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { type Clock, type Config, type EndpointName, endpointSettings, type Logger } from "@ringtide/common";
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
-import { Certificates, type ConnectionBudget, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
-import { clientPortsOf } from "../open-file-budget.ts";
+import { Certificates, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
+import { clientPortsOf, type OpenFileBudget, peerBudgetWithoutLimit } from "../open-file-budget.ts";
 
 /** Which connections each port accepts, and the settings for calls to other nodes. */
 export interface EndpointRules {
@@ -16,16 +16,17 @@ export async function openEndpointRules(
   config: Config,
   home: string,
   environment: { readonly clock: Clock; readonly logger: Logger },
-  budget?: ConnectionBudget,
+  openFiles: OpenFileBudget | undefined,
 ): Promise<EndpointRules> {
   const { tls, internalAllow } = config;
   const certificates = tls === "off" ? undefined : await openCertificates(config, home, environment);
   const tlsOf = (asksCertificate: boolean): { readonly tls?: PortTls } =>
     certificates === undefined ? {} : { tls: { certificates, isRequired: tls === "required", asksCertificate } };
-  const internal = { allowed: internalAllow, ...tlsOf(true) };
+  const peers = openFiles?.peers ?? peerBudgetWithoutLimit();
+  const internal = { allowed: internalAllow, peers, ...tlsOf(true) };
   const rulesOf = (endpoint: EndpointName) => ({
     allowed: endpointSettings(config, endpoint).allowed,
-    budget,
+    budget: openFiles?.connections,
     ...tlsOf(false),
   });
   const endpoints = new Map([
