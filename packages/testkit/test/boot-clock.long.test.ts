@@ -172,6 +172,16 @@ describe("a site that was off", () => {
   });
 });
 
+it("a time server that adds two minutes after the start delays expiry by as much, and doctor only notes it", async () => {
+  const at = await site(3);
+  at.setClocks(120_000);
+  await at.cluster.run(5000);
+  expect(await at.doubts()).toEqual([]);
+  expect(await at.remarks()).toContainEqual(expect.objectContaining({ remark: "time-untrusted" }));
+  await at.cluster.run(120_000);
+  expect(at.areAllSure()).toBe(true);
+});
+
 describe("a continuous query", () => {
   it.each([
     ["in 1970", -EPOCH_MS],

@@ -17,8 +17,15 @@ const DAY_MS = 24 * HOUR_MS;
 const TOLERANCE_MS = 60_000;
 /** The clock of a peer that has been silent for longer is unknown, and is not compared. */
 const FRESH_MS = 60_000;
-/** A forward jump of the agreed time is ignored for this long, so that an operator can correct the clocks. */
+/**
+ * A forward jump of the agreed time is ignored for as long as it is large, but at most this long. An operator can
+ * correct the clocks meanwhile.
+ */
 const DOUBT_MS = DAY_MS;
+/** Clocks whose jumps of one day add up to more than this are faulty, and get the longest wait. */
+const MAX_REPEATED_JUMPS_MS = 15 * 60_000;
+/** Clocks may gain or lose this share of the elapsed time without any doubt. It is twice the drift that NTP corrects. */
+const MAX_DRIFT = 1 / 1000;
 /** A start trusts the clocks immediately if they say that the node was down for less than this. */
 const SHORT_DOWNTIME_MS = HOUR_MS;
 /** After a longer downtime, the clocks are doubted for this share of it, up to DOUBT_MS. */
@@ -58,15 +65,21 @@ interface Doubt {
  * The time that a majority of the members' wall clocks has reached, so that no single clock decides what has expired.
  * Heartbeats carry each node's wall clock.
  *
- * All clocks can be wrong together, so the node also keeps a *trusted time*. It follows the majority in small steps, runs
- * on the monotonic clock after a jump, and stands still while the node is down. While the two times differ, the clocks
- * are in doubt, and nothing is deleted by age.
+ * All clocks can be wrong together, so the node also keeps a *trusted time*. It runs on the monotonic clock, and
+ * stands still while the node is down. It follows the majority only within TOLERANCE_MS of a *reference*, which moves no
+ * faster than clocks drift, so that small steps add up to a jump. Beyond that, the clocks are in doubt, and nothing is
+ * deleted by age.
  */
 export class ClusterTime {
   readonly #parts: ClusterTimeParts;
   readonly #heard = new Map<NodeId, Heard>();
   /** The trusted time minus the monotonic clock. Undefined on a new node until it has heard a majority. */
   #trustedOffsetMs: number | undefined;
+  /** The reference minus the monotonic clock. Defined whenever the trusted time is. */
+  #referenceOffsetMs: number | undefined;
+  #followedAtMs = 0;
+  /** The sum of the jumps that the running node has trusted recently. It lengthens the wait for the next one. */
+  #gained = { sumMs: 0, untilMs: 0 };
   /** The majority's time minus the monotonic clock. Undefined while too few clocks are known. */
   #clocksOffsetMs: number | undefined;
   #doubt: Doubt | undefined;
@@ -90,9 +103,12 @@ export class ClusterTime {
     const { trustedMs, doubt } = parts.file.stored;
     const atMs = parts.clock.monotonicMs();
     this.#isProvisional = trustedMs === undefined;
-    if (trustedMs !== undefined) this.#trustedOffsetMs = trustedMs - atMs;
-    // Restarts neither end nor prolong a wait.
-    if (doubt?.remainingMs !== undefined) this.#doubt = { aheadMs: doubt.aheadMs, untilMs: atMs + doubt.remainingMs };
+    if (trustedMs !== undefined) this.#setReference(trustedMs - atMs);
+    // Restarts neither end nor prolong a wait. Release 0.6.0 stored a day for a jump of any size.
+    if (doubt?.remainingMs !== undefined) {
+      const { aheadMs, remainingMs } = doubt;
+      this.#doubt = { aheadMs, untilMs: atMs + Math.min(remainingMs, Math.abs(aheadMs)) };
+    }
     this.tick();
   }
 
@@ -103,24 +119,23 @@ export class ClusterTime {
     this.#heard.set(peer, { offsetMs: wallMs - atMs, atMs, report });
     if (this.#isProvisional && report !== undefined) {
       this.#isProvisional = false;
+      this.#setReference(report.trustedMs - atMs);
       this.#isStarting = false;
-      this.#trustedOffsetMs = report.trustedMs - atMs;
       this.tick();
     } else if (isNew) {
       // The time was agreed without this peer so far, so a change is a correction and not a jump.
       if (this.doubt === undefined && this.#clocksOffsetMs !== undefined) {
         this.#isStarting = true;
-        if (this.#isProvisional) this.#trustedOffsetMs = undefined;
+        if (this.#isProvisional) this.#setReference(undefined);
       }
       this.tick();
     }
   }
 
-  /** What this node's heartbeats say about its trusted time. */
+  /** What this node's heartbeats say about its trusted time. Peers get the reference, or they would pass small steps on. */
   get report(): TimeReport | undefined {
-    const { trustedMs } = this;
-    if (trustedMs === undefined || this.#isProvisional) return undefined;
-    return { trustedMs, isConfirmed: this.#isConfirmed };
+    if (this.#referenceOffsetMs === undefined || this.#isProvisional) return undefined;
+    return { trustedMs: this.#parts.clock.monotonicMs() + this.#referenceOffsetMs, isConfirmed: this.#isConfirmed };
   }
 
   /** The trusted time in milliseconds since 1970. Points that have expired by then may already be deleted. */
@@ -184,7 +199,9 @@ export class ClusterTime {
   /** Durably trusts the majority's time. The other nodes follow with this node's next heartbeat. */
   async confirm(): Promise<void> {
     assert(this.#clocksOffsetMs !== undefined, "only a known time is confirmed");
+    this.#setReference(this.#clocksOffsetMs);
     this.#trust(this.#clocksOffsetMs);
+    this.#gained = { sumMs: 0, untilMs: 0 };
     this.#isProvisional = false;
     this.#isConfirmed = true;
     await this.#parts.file.save(this);
@@ -224,23 +241,31 @@ export class ClusterTime {
 
   /** Decides whether to trust the majority's time. */
   #follow(clocksOffsetMs: number, atMs: number): void {
-    const ownOffsetMs = this.#trustedOffsetMs ?? clocksOffsetMs;
+    const ownOffsetMs = this.#referenceOffsetMs ?? clocksOffsetMs;
+    const driftMs = (atMs - this.#followedAtMs) * MAX_DRIFT;
+    this.#followedAtMs = atMs;
     const trustedOffsetMs = isClose(ownOffsetMs, clocksOffsetMs)
       ? ownOffsetMs
       : this.#trustedWithPeers(ownOffsetMs, clocksOffsetMs, atMs);
+    if (trustedOffsetMs !== ownOffsetMs) this.#setReference(trustedOffsetMs);
     const aheadMs = clocksOffsetMs - trustedOffsetMs;
-    const earlier = this.#doubt;
-    // Each restart adds its downtime to the difference. A larger change is another jump, which gets its own wait.
-    const isSameJump = earlier !== undefined && Math.abs(aheadMs - earlier.aheadMs) < Math.abs(earlier.aheadMs) / 2;
-    const waitMs = this.#waitMs(aheadMs, atMs + trustedOffsetMs);
-    const untilMs = waitMs === undefined ? undefined : ((isSameJump ? earlier.untilMs : undefined) ?? atMs + waitMs);
-    // While a node is down, one slow clock can hold back the majority's time.
-    const hasWaited = untilMs !== undefined && atMs >= untilMs && (aheadMs > 0 || this.clocksAgree);
-    if (hasWaited || isClose(trustedOffsetMs, clocksOffsetMs)) {
+    if (isClose(trustedOffsetMs, clocksOffsetMs)) {
+      const stepMs = this.#isStarting ? aheadMs : Math.max(-driftMs, Math.min(driftMs, aheadMs));
+      this.#referenceOffsetMs = trustedOffsetMs + stepMs;
       this.#trust(clocksOffsetMs);
       return;
     }
-    this.#trustedOffsetMs = trustedOffsetMs;
+    const earlier = this.#doubt;
+    // Each restart adds its downtime to the difference. A larger change is another jump, which gets its own wait.
+    const isSameJump = earlier !== undefined && Math.abs(aheadMs - earlier.aheadMs) < Math.abs(earlier.aheadMs) / 2;
+    const untilMs = this.#endOfDoubtMs(aheadMs, atMs + trustedOffsetMs, isSameJump ? earlier : undefined);
+    // While a node is down, one slow clock can hold back the majority's time.
+    const hasWaited = untilMs !== undefined && atMs >= untilMs && (aheadMs > 0 || this.clocksAgree);
+    if (hasWaited) {
+      this.#setReference(clocksOffsetMs);
+      this.#trust(clocksOffsetMs);
+      return;
+    }
     this.#doubt = { aheadMs, untilMs };
     this.#isConfirmed = false;
     if (isSameJump && this.#firstAgreedAtMs !== undefined) return;
@@ -257,7 +282,7 @@ export class ClusterTime {
   }
 
   /**
-   * Returns the trusted offset, corrected by the peers. Downtime makes a trusted time late but never early, so one peer
+   * Returns the offset of the reference, corrected by the peers. Downtime makes a trusted time late but never early, so one peer
    * is enough to advance it. Moving it back takes a majority, or the peer at which an operator has confirmed the clocks.
    */
   #trustedWithPeers(ownOffsetMs: number, clocksOffsetMs: number, atMs: number): number {
@@ -268,10 +293,21 @@ export class ClusterTime {
       return { offsetMs: heard.report.trustedMs - heard.atMs, isConfirmed: heard.report.isConfirmed };
     });
     const trusting = peers.filter(({ offsetMs }) => isClose(offsetMs, clocksOffsetMs));
-    if (trusting.length > members.length / 2 || trusting.some(({ isConfirmed }) => isConfirmed)) return clocksOffsetMs;
+    const mayMoveBack = trusting.length > members.length / 2 || trusting.some(({ isConfirmed }) => isConfirmed);
+    if (mayMoveBack && clocksOffsetMs < ownOffsetMs) return clocksOffsetMs;
     const areClocksUnset = atMs + clocksOffsetMs < EARLIEST_CLOCK_MS;
     const reached = peers.filter(({ offsetMs }) => areClocksUnset || offsetMs <= clocksOffsetMs + TOLERANCE_MS);
     return Math.max(ownOffsetMs, ...reached.map(({ offsetMs }) => offsetMs));
+  }
+
+  /** Returns the monotonic time from which the clocks are trusted. A jump that grows while it is doubted waits longer. */
+  #endOfDoubtMs(aheadMs: number, trustedMs: number, earlier: Doubt | undefined): number | undefined {
+    const waitMs = this.#waitMs(aheadMs, trustedMs);
+    if (waitMs === undefined) return undefined;
+    if (earlier?.untilMs === undefined) return this.#parts.clock.monotonicMs() + waitMs;
+    return aheadMs < 0
+      ? earlier.untilMs
+      : earlier.untilMs + waitMs - (this.#waitMs(earlier.aheadMs, trustedMs) ?? waitMs);
   }
 
   /** Returns how long clocks that differ from the trusted time are doubted, or undefined for no limit. */
@@ -280,14 +316,38 @@ export class ClusterTime {
     if (Math.abs(aheadMs) > MAX_UNCONFIRMED_MS && !wereClocksUnset) return undefined;
     // By then the clocks are back where they were, so no period is trusted twice.
     if (aheadMs < 0) return -aheadMs;
-    if (!this.#isStarting) return DOUBT_MS;
-    return aheadMs < SHORT_DOWNTIME_MS ? 0 : Math.min(aheadMs * DOUBT_PER_DOWNTIME, DOUBT_MS);
+    if (this.#isStarting) return aheadMs < SHORT_DOWNTIME_MS ? 0 : Math.min(aheadMs * DOUBT_PER_DOWNTIME, DOUBT_MS);
+    const totalMs = this.#gainedMs + aheadMs;
+    const keepsJumping = this.#gainedMs > TOLERANCE_MS && totalMs > MAX_REPEATED_JUMPS_MS;
+    return keepsJumping ? DOUBT_MS : Math.min(totalMs, DOUBT_MS);
+  }
+
+  get #gainedMs(): number {
+    return this.#parts.clock.monotonicMs() < this.#gained.untilMs ? this.#gained.sumMs : 0;
+  }
+
+  /** Moves the reference and the trusted time by a jump. */
+  #setReference(offsetMs: number | undefined): void {
+    const { clock, file } = this.#parts;
+    const jumpMs = offsetMs === undefined ? 0 : offsetMs - (this.#referenceOffsetMs ?? offsetMs);
+    if (Math.abs(jumpMs) > TOLERANCE_MS) file.markChanged();
+    if (jumpMs > 0 && !this.#isStarting) {
+      const atMs = clock.monotonicMs();
+      if (atMs >= this.#gained.untilMs) this.#gained = { sumMs: 0, untilMs: atMs + DOUBT_MS };
+      this.#gained.sumMs += jumpMs;
+    }
+    this.#referenceOffsetMs = offsetMs;
+    // A peer's reference that is slightly ahead must not take back the small steps that this node has followed.
+    const isCovered = jumpMs > 0 && (this.#trustedOffsetMs ?? 0) > (offsetMs ?? 0);
+    if (!isCovered) this.#trustedOffsetMs = offsetMs;
   }
 
   #trust(offsetMs: number): void {
     const { file, logger } = this.#parts;
-    if (this.#doubt !== undefined) logger.info("the wall clocks are trusted again");
-    if (this.#doubt !== undefined || !isClose(offsetMs, this.#trustedOffsetMs ?? offsetMs)) file.markChanged();
+    if (this.#doubt !== undefined) {
+      logger.info("the wall clocks are trusted again");
+      file.markChanged();
+    }
     this.#trustedOffsetMs = offsetMs;
     this.#doubt = undefined;
     this.#isStarting = false;

@@ -3,7 +3,9 @@ import { describe, expect, it } from "vitest";
 import { ClusterTime } from "../../src/health/cluster-time.ts";
 import type { StoredTime } from "../../src/health/time-file.ts";
 
-const DAY_MS = 24 * 3_600_000;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
 /** What correct clocks show when the test begins. */
 const NOON_MS = 1_800_000_000_000;
 
@@ -159,5 +161,74 @@ describe("the time that a cluster agrees on", () => {
       time.tick();
       expect(time.nowMs).toBe(NOON_MS + aheadMs);
     }
+  });
+});
+
+describe("a clock that is set forward", () => {
+  it.each([2 * MINUTE_MS, HOUR_MS, 8 * HOUR_MS])("by %i ms is doubted for as long", (stepMs) => {
+    const { clock, time } = timeOf([1]);
+    clock.aheadMs = stepMs;
+    time.tick();
+    expect(time.doubt?.remainingMs).toBe(stepMs);
+    clock.passedMs = stepMs - 1;
+    time.tick();
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + stepMs - 1, false]);
+    clock.passedMs = stepMs;
+    time.tick();
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + 2 * stepMs, true]);
+  });
+
+  it("is doubted no longer if release 0.6.0 has stored a wait of a day", () => {
+    const doubt = { clocksMs: NOON_MS, aheadMs: 120_000, isImpossible: false, mayBeDowntime: false };
+    const { time } = timeOf([1], [1], { trustedMs: NOON_MS - 120_000, doubt: { ...doubt, remainingMs: DAY_MS } });
+    expect(time.doubt?.remainingMs).toBe(120_000);
+  });
+
+  it("by a few seconds at a time, as a time server corrects a drift, is never doubted", () => {
+    const { clock, time } = timeOf([1]);
+    for (let hour = 1; hour <= 1000; hour++) {
+      clock.passedMs = hour * HOUR_MS;
+      clock.aheadMs = hour * 2000;
+      time.tick();
+      expect([time.agreedMs, time.isSure]).toEqual([clock.wallMs(), true]);
+    }
+  });
+
+  it.each([
+    [50_000, 1000],
+    [50_000, MINUTE_MS],
+    [2 * MINUTE_MS, 1000],
+    [2 * MINUTE_MS, 5 * MINUTE_MS],
+    [30 * MINUTE_MS, 10 * MINUTE_MS],
+  ])("by %i ms every %i ms gains at most 15 minutes in a day", (stepMs, everyMs) => {
+    const { clock, time } = timeOf([1]);
+    const tickMs = Math.min(everyMs, 10_000);
+    for (clock.passedMs = tickMs; clock.passedMs < 23 * HOUR_MS; clock.passedMs += tickMs) {
+      clock.aheadMs = Math.floor(clock.passedMs / everyMs) * stepMs;
+      time.tick();
+    }
+    expect(time.isSure).toBe(false);
+    expect(time.agreedMs).toBeLessThanOrEqual(NOON_MS + clock.passedMs + 15 * MINUTE_MS);
+  });
+
+  it("in small steps on all nodes is not trusted by nodes that follow each other", () => {
+    const nodes = [0, 20_000, 40_000].map((lagMs) => {
+      const node = timeOf([1, 2, 3], [1, 2, 3], { trustedMs: NOON_MS - lagMs });
+      node.clock.aheadMs = -lagMs;
+      node.hear({ 2: -lagMs, 3: -lagMs });
+      return node;
+    });
+    for (let second = 1; second <= 600; second++) {
+      for (const { clock } of nodes) {
+        clock.passedMs = second * 1000;
+        clock.aheadMs = second * 5000;
+      }
+      for (const { clock, time } of nodes) {
+        const peers = nodes.filter((peer) => peer.time !== time);
+        for (const [i, peer] of peers.entries()) time.heard(i + 2, clock.wallMs(), peer.time.report);
+        time.tick();
+      }
+    }
+    for (const { time } of nodes) expect(time.agreedMs).toBeLessThan(NOON_MS + 12 * MINUTE_MS);
   });
 });

@@ -1,5 +1,5 @@
 /* Reports that the cluster does not trust its clocks, and lets the operator confirm them. */
-import type { RunningCluster } from "@ringtide/cluster";
+import type { NodeStatus, RunningCluster } from "@ringtide/cluster";
 import { counted, durationText, listed, RingtideError } from "@ringtide/common";
 import type { ConfirmedTime, Problem, Remark } from "@ringtide/proto";
 import { onHost } from "./commands.ts";
@@ -9,21 +9,30 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** The operator's date may be that of any time zone. */
 const MAX_ZONE_OFFSET_MS = 14 * HOUR_MS;
+/** Less than a mistaken time zone or daylight saving time. */
+const SMALL_STEP_MS = 15 * 60_000;
 const MAX_LISTED_NODES = 10;
 
 export function timeProblems(evidence: Evidence): readonly Problem[] {
-  return findingsOf(evidence, { mayBeDowntime: false });
+  return findingsOf(evidence, { isHarmless: false });
 }
 
-/** A cluster that was off for a weekend is healthy, so the wait after its start does not change the exit code. */
 export function timeRemarks(evidence: Evidence): readonly Remark[] {
-  const findings = findingsOf(evidence, { mayBeDowntime: true });
+  const findings = findingsOf(evidence, { isHarmless: true });
   return findings.map(({ problem, text, advice }) => ({ remark: problem, text, advice }));
 }
 
-function findingsOf(evidence: Evidence, { mayBeDowntime }: { readonly mayBeDowntime: boolean }): readonly Problem[] {
+/**
+ * A cluster is healthy although it was off for a weekend, or a time server has corrected its clocks by minutes. Such a
+ * wait does not change the exit code.
+ */
+function endsByItself({ mayBeDowntime, aheadMs, remainingMs }: NonNullable<NodeStatus["timeDoubt"]>): boolean {
+  return mayBeDowntime || (remainingMs !== undefined && Math.max(Math.abs(aheadMs), remainingMs) < SMALL_STEP_MS);
+}
+
+function findingsOf(evidence: Evidence, { isHarmless }: { readonly isHarmless: boolean }): readonly Problem[] {
   const doubts = Array.from(evidence.statuses).flatMap(([node, status]) =>
-    status?.timeDoubt?.mayBeDowntime === mayBeDowntime ? [{ node, ...status.timeDoubt }] : [],
+    status?.timeDoubt && endsByItself(status.timeDoubt) === isHarmless ? [{ node, ...status.timeDoubt }] : [],
   );
   if (doubts[0] === undefined) return [];
   const { node, clocksMs, aheadMs, isImpossible, remainingMs } = doubts[0];
