@@ -4,5 +4,5 @@ set -eu
 case "$role" in
   seed) exec ringtide start ;;
   added) exec ringtide add ;;
-  replaced) exec ringtide add --replace ;;
+  replaced) exec ringtide add --replace ${REPLACED_NODE:+--replace-node "$REPLACED_NODE"} ;;
 esac

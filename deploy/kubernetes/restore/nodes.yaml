@@ -38,6 +38,9 @@ spec:
             - name: REPLACED_POD
               valueFrom:
                 configMapKeyRef: { name: ringtide-replace, key: pod, optional: true }
+            - name: REPLACED_NODE
+              valueFrom:
+                configMapKeyRef: { name: ringtide-replace, key: node, optional: true }
             - { name: SETTINGS, value: /etc/ringtide }
             - { name: SECRETS, value: /etc/ringtide-secrets }
           resources:

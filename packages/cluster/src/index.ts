@@ -54,6 +54,7 @@ export {
 } from "./base/status.ts";
 export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
+export { newestReplica, voterSets, votingMembers } from "./base/voters.ts";
 export { requireWritable } from "./base/writable.ts";
 export { asClientError } from "./coordinator/client-error.ts";
 export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
@@ -108,6 +109,7 @@ export { MetaState } from "./meta/state.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";
 export { shorteningChanges } from "./meta/ttl-changes.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
+export { requireDispensable, requireOtherHolder } from "./node/dispensable.ts";
 export { forceQuorum } from "./node/force-quorum.ts";
 export { GroupTicker } from "./node/group-ticker.ts";
 export type { ReceivedHistory } from "./node/node-status.ts";

@@ -246,7 +246,11 @@ export const ERRORS = {
     700,
     "This node was removed from the cluster or fenced, and stops. To rejoin, add it with an empty data directory.",
   ),
-  NODE_NOT_LOST: spec(3032, 700, "`force-quorum` would fence a node that is still running. Reconnect it, or stop it."),
+  NODE_NOT_LOST: spec(
+    3032,
+    700,
+    "`force-quorum` or a replacement would fence a running node. Reconnect it, or stop it.",
+  ),
   NODE_UNKNOWN: spec(3018, 700, "No cluster member has that id or address."),
   CLUSTER_TOO_SMALL: spec(
     3019,
@@ -336,7 +340,7 @@ export const ERRORS = {
   DATA_DIR_STALE: spec(
     5011,
     500,
-    "The data directory is a stale copy and is missing writes that the node acknowledged. Restore the latest one, or start the node with add-node.sh --replace, which keeps the usable data files.",
+    "The data directory is a stale copy and is missing writes that the node acknowledged. Restore the latest one. Only if that is lost, start the node with add-node.sh --replace.",
   ),
   FORMAT_UNKNOWN: spec(5008, 313, "A file or record has a format that this version does not recognize."),
   NO_CHECKPOINT: spec(5009, 500, "The replica cannot create a snapshot before its first flush. Run FLUSH and retry.", {

@@ -116,7 +116,9 @@ function fenceLines({ fenced, withoutFence = [], silent }: ForceReport, isTrial:
 function closingLines(report: ForceReport, isTrial: boolean): readonly string[] {
   const { silent, fenced, withoutSurvivor = [] } = report;
   const lost = fenced ?? silent;
-  const recreates = withoutSurvivor.some(({ isRecreated }) => isRecreated);
+  const needsAcceptLoss = withoutSurvivor.some(
+    ({ members, isRecreated }) => isRecreated || members.every((id) => lost.includes(id)),
+  );
   if (!hasEffect(report)) return ["Nothing was changed."];
   if (!isTrial)
     return [
@@ -125,6 +127,6 @@ function closingLines(report: ForceReport, isTrial: boolean): readonly string[] 
   const lostFlag = fenced === undefined || fenced.length === 0 ? "" : ` --lost ${fenced.join(",")}`;
   return [
     "Rows that only the lost nodes had will be lost permanently, even if they were acknowledged.",
-    `If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes${lostFlag}${recreates ? " --accept-loss" : ""}`,
+    `If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes${lostFlag}${needsAcceptLoss ? " --accept-loss" : ""}`,
   ];
 }

@@ -13,5 +13,6 @@ it("the dry run of force-quorum exits with 1 only if --yes would change somethin
   cluster.node(2).losePower();
   await during(sleep(process.clock, 10_000));
   expect(await dryRun({})).toMatchObject({ isBad: false, text: expect.stringContaining("stays unavailable") });
+  expect(await dryRun({ lost: ["3"] })).toMatchObject({ text: expect.stringMatching(/--lost 3 --accept-loss$/) });
   expect(await dryRun({ acceptLoss: true })).toMatchObject({ isBad: true });
 });

@@ -23,14 +23,17 @@ Examples:
   sbin/start-node.sh --internal_meta_port 9005 --internal_data_port 40012 --cluster_rpc_port 55561 --data_dirs data2
 `;
 
-const ADD_USAGE = `Usage: add-node.sh [-c CONF_DIR] [--KEY VALUE ...] [--replace]
+const ADD_USAGE = `Usage: add-node.sh [-c CONF_DIR] [--KEY VALUE ...] [--replace | --replace-node ID | --accept-stale]
 
 Starts one node and adds it to a running cluster, which then moves replicas to it. Set seed_nodes to any nodes of that
 cluster. If the node is already a member, it simply starts. Use start-node.sh for later starts.
 
   -c, --conf CONF_DIR   directory of ringtide-cluster.properties and ringtide-engine.properties (default: conf)
   --home DIR            base directory for relative paths (default: the current directory)
-  --replace             replaces the member with the same address, whose data directory is lost or a stale copy
+  --replace             replaces a lost member: that of a stale data directory, or else the one with the same address.
+                        Changes nothing unless the other nodes have all its data
+  --replace-node ID     the same for the member with this id, at any free address
+  --accept-stale        starts a member from a stale copy of its data directory, if no other node has its data
   --KEY VALUE           overrides a configuration key (see docs/configuration.md)
   --version             prints the version and exits
 
@@ -42,6 +45,8 @@ Examples:
 /** The first argument that add-node.sh passes to the program. */
 const ADD = "add";
 const REPLACE = "--replace";
+const REPLACE_NODE = "replace-node";
+const ACCEPT_STALE = "--accept-stale";
 const SINGLE = "--single";
 
 /** Returns the help or version text if the arguments ask for one, else undefined. */
@@ -64,9 +69,8 @@ export function readArguments(argv: readonly string[]): Arguments {
       "command line: --single forms a new cluster, so use it with start-node.sh",
     );
   const given = isAdd
-    ? argv.slice(1).filter((argument) => argument !== REPLACE)
+    ? argv.slice(1).filter((argument) => argument !== REPLACE && argument !== ACCEPT_STALE)
     : argv.filter((argument) => argument !== SINGLE);
-  const join = isAdd ? { replace: argv.includes(REPLACE) } : undefined;
   // IoTDB's scripts take the configuration directory as a positional argument.
   const first = given[0]?.startsWith("-") === false ? ["-c"] : [];
   const flags = { ...parseFlags([...first, ...given]) };
@@ -75,10 +79,28 @@ export function readArguments(argv: readonly string[]): Arguments {
       throw new RingtideError("CONFIG_CONFLICT", "command line: --single and --seed_nodes exclude each other");
     flags["seed_nodes"] = "self";
   }
+  const join = isAdd ? joinMode(argv, flags[REPLACE_NODE]) : undefined;
+  if (isAdd) delete flags[REPLACE_NODE];
   const directory = flags["c"] ?? flags["conf"] ?? "conf";
   const home = resolve(flags["home"] ?? ".");
   delete flags["c"];
   delete flags["conf"];
   delete flags["home"];
   return { directory, home, flags, join };
+}
+
+function joinMode(argv: readonly string[], id: string | undefined): NodeOptions["join"] {
+  if (id !== undefined && !/^[1-9]\d{0,8}$/.test(id))
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `command line: invalid --${REPLACE_NODE} '${id}': expected a node id from nodetool status`,
+    );
+  const replace = argv.includes(REPLACE) || id !== undefined;
+  const acceptsStale = argv.includes(ACCEPT_STALE);
+  if (replace && acceptsStale)
+    throw new RingtideError(
+      "CONFIG_CONFLICT",
+      `command line: ${ACCEPT_STALE} keeps the node, so it cannot be replaced`,
+    );
+  return { replace, node: id === undefined ? undefined : Number(id), acceptsStale };
 }

@@ -1,8 +1,9 @@
 import type { MovesReport } from "@ringtide/client";
+import { requireOtherHolder } from "@ringtide/cluster";
 import { VERSION } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { movesReport } from "../src/operator/moves.ts";
-import { removalReport, requireOtherHolder } from "../src/operator/removal.ts";
+import { removalReport } from "../src/operator/removal.ts";
 import { GIB, MIB, soundCluster } from "./support/cluster-facts.ts";
 
 it("reports the moves, their size and their duration when a node leaves", () => {
@@ -26,6 +27,25 @@ it("suggests force-quorum when one of two replicas is lost", () => {
   expect(() => removalReport(soundCluster({ 4: undefined }, { groups, replicas: 2 }), 4)).toThrow(
     /data\(3,0\) needs a majority of the nodes 3, 4, and 4 is unavailable.*nodetool force-quorum/,
   );
+});
+
+it("names the loss when a node with the only copy of a group is down", () => {
+  const groups = soundCluster().groups.map((plan) => ({ ...plan, members: [plan.home] }));
+  expect(removalReport(soundCluster({}, { groups, replicas: 1 }), 4).moves).toHaveLength(1);
+  expect(() => removalReport(soundCluster({ 4: undefined }, { groups, replicas: 1 }), 4)).toThrow(
+    /node 4 has the only copy of data\(4,0\).*--lost 4 --accept-loss/,
+  );
+});
+
+it("counts neither a replica that has lost log entries, nor the plan's members while a move changes the voters", () => {
+  const leaderless = { role: "follower", leader: 0 } as const;
+  const withoutLog = { 1: { replicas: leaderless }, 2: { replicas: { ...leaderless, mayVote: false } } };
+  const groups = [{ group: 16, home: 1, members: [1, 2, 4], slots: 10_000 }];
+  expect(() => removalReport(soundCluster({ ...withoutLog, 4: undefined }, { groups }), 4)).toThrow("could lose data");
+
+  const moving = [{ group: 16, home: 4, members: [2], wanted: [4], slots: 10_000 }];
+  const joint = { 2: { replicas: { ...leaderless, voters: [4], votersOutgoing: [2] } }, 4: undefined };
+  expect(() => removalReport(soundCluster(joint, { groups: moving, replicas: 1 }), 4)).toThrow("could lose data");
 });
 
 it("removes a lost node before the survivor of a forced group has elected itself", () => {

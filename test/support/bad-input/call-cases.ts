@@ -52,6 +52,7 @@ const METHODS: readonly (readonly [endpoint: Endpoint, method: string, send: Sen
   ["meta", "Hello", call],
   ["meta", "LocalStatus", call],
   ["meta", "Join", call],
+  ["meta", "Replace", call],
   ["meta", "Raft", exchange],
   ["meta", "Forward", exchange],
   ["data", "Raft", exchange],
@@ -152,9 +153,10 @@ const STRANGERS: readonly (readonly [string, ErrorCode, Record<string, string>])
   ["a wrong secret", "UNAUTHENTICATED", { "ringtide-secret": "guessed" }],
 ];
 
-/** The methods that only members may call. Hello and Join are also open to nodes outside the cluster. */
+/** The methods that only members may call. Hello, Join and Replace are also open to nodes outside the cluster. */
 const PEER_METHODS = METHODS.filter(
-  ([endpoint, method]) => endpoint !== "client" && endpoint !== "sync" && method !== "Hello" && method !== "Join",
+  ([endpoint, method]) =>
+    endpoint !== "client" && endpoint !== "sync" && !["Hello", "Join", "Replace"].includes(method),
 );
 
 export const CALL_CASES: readonly OnlineCase[] = [

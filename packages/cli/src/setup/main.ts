@@ -27,6 +27,15 @@ const text = (describe: string) => ({ type: "string", requiresArg: true, describ
 
 const tablesFlags = (parser: Argv) => parser.usage(TABLES).options(TABLES_FLAGS).check(onlyOnce);
 
+const REPLACE_FLAGS = {
+  replace: {
+    type: "boolean",
+    implies: "join",
+    describe: "take the place of the cluster's lost node that had this address",
+  },
+  "replace-node": { ...text("take the place of the lost node with this id, at any free address"), implies: "join" },
+} as const;
+
 async function run(argv: readonly string[]): Promise<void> {
   const parser = commandLine("setup.sh", argv, { "duplicate-arguments-array": true, "greedy-arrays": false })
     .usage("$0 COMMAND\n\nInstall Ringtide's systemd services on this machine. Run it as root.")
@@ -38,11 +47,7 @@ async function run(argv: readonly string[]): Promise<void> {
           .usage(NODE)
           .positional("address", { type: "string", demandOption: true })
           .option("join", text("a node of the cluster to join. The command asks for the cluster's internal_secret"))
-          .option("replace", {
-            type: "boolean",
-            implies: "join",
-            describe: "take the place of the cluster's lost node that had this address",
-          })
+          .options(REPLACE_FLAGS)
           .option("secret-file", { ...text("read internal_secret from this private file"), implies: "join" })
           .option("set", {
             ...text("a configuration key (see docs/configuration.md)"),

@@ -58,6 +58,7 @@ interface NodeFlags {
   readonly address: string;
   readonly join: string | undefined;
   readonly replace: boolean | undefined;
+  readonly replaceNode: string | undefined;
   readonly secretFile: string | undefined;
   readonly set: readonly string[];
   readonly passwordFile: string | undefined;
@@ -71,6 +72,8 @@ interface NodeFlags {
 /** Installs and starts the service. If the node exits instead, the command can be run again. It never deletes data. */
 export async function setUpNode(flags: NodeFlags): Promise<void> {
   const { join, restore, keyFile } = flags;
+  if (flags.replaceNode !== undefined && !/^[1-9]\d*$/.test(flags.replaceNode))
+    throw invalid(`--replace-node ${flags.replaceNode}: expected a node id from nodetool status`);
   const keys = keysOf(flags.address, join, flags.set);
   const config = configOf(keys);
   checkSeeds(config, join === undefined ? "seed" : "add");
@@ -200,13 +203,18 @@ function installService(
   setDropIn(UNIT, "directories", required.length > 0 ? accessTo(required) : undefined);
   setDropIn(UNIT, "disks", further.length > 0 ? optionalAccessTo(further) : undefined);
   setDropIn(UNIT, "ports", hasPrivilegedPort(config) ? BINDS_PRIVILEGED_PORTS : undefined);
-  setDropIn(UNIT, "add", execStart(flags.join === undefined ? "start" : `add${flags.replace ? " --replace" : ""}`));
+  setDropIn(UNIT, "add", execStart(flags.join === undefined ? "start" : addCommand(flags)));
   if (password !== undefined) {
     // With this file, the node serves no client before root has its password.
     writePrivate(PASSWORD_FILE, `${password}\n`, USER, "0600");
     setDropIn(UNIT, "first-password", `[Service]\nEnvironment=RINGTIDE_ROOT_PASSWORD_FILE=${PASSWORD_FILE}\n`);
   }
   command("systemctl", "daemon-reload");
+}
+
+function addCommand({ replace, replaceNode }: NodeFlags): string {
+  if (replaceNode !== undefined) return `add --replace-node ${replaceNode}`;
+  return replace ? "add --replace" : "add";
 }
 
 /** Starts the service and waits until the node serves clients, which is when it writes its address file. */

@@ -33,6 +33,14 @@ export interface Ports {
   readonly metrics: Metrics;
 }
 
+interface JoinMode {
+  /** Replaces a lost member: that of a stale data directory, or `node`, or else the one that has the same addresses. */
+  readonly replace: boolean;
+  readonly node?: number | undefined;
+  /** Resumes from a stale data directory, whose replicas then do not vote until they have caught up or are forced. */
+  readonly acceptsStale?: boolean;
+}
+
 export interface ClusterOptions {
   readonly ports: Ports;
   /** The first of `data_dirs`. It has the identity and the key-value store. */
@@ -53,11 +61,8 @@ export interface ClusterOptions {
   readonly alertReceivers?: () => ReceiversStatus;
   readonly history?: () => NodeHistory;
   readonly seeds: readonly NodeAddresses[];
-  /**
-   * Makes the node join the running cluster of `seeds` instead of forming a new one with them. With `replace`, it
-   * replaces the member that has the same addresses. Ignored unless the data directory is empty.
-   */
-  readonly join?: { readonly replace: boolean } | undefined;
+  /** Makes a node with an empty data directory join the running cluster of `seeds` instead of forming a new one. */
+  readonly join?: JoinMode | undefined;
   /** Configuration keys that must have the same value on every node, as text. */
   readonly agreement: Readonly<Record<string, string>>;
   readonly internalSecret: string;

@@ -4,7 +4,7 @@ import { type DataDirectories, directoriesOf } from "../base/group-disks.ts";
 /** What an operator does about a data directory whose disk is gone for good. */
 export function ifLost({ dataDirectory }: DataDirectories, directory: string): string {
   return directory === dataDirectory
-    ? "If the disk is lost, so is this node: empty its other data directories, and replace it with add-node.sh --replace"
+    ? "If the disk is lost, so is this node: move its other data directories away, and keep them until add-node.sh --replace has replaced it"
     : `If the disk is lost, remove ${directory} from data_dirs or list a new directory instead: the node then fetches the files from the other replicas`;
 }
 

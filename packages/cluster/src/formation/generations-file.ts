@@ -54,7 +54,7 @@ export async function readGenerations({ disk, logger, dataDirectory }: Place): P
   if (!hasCode(damage, "DISK_CORRUPT")) throw damage;
   throw new RingtideError(
     "DISK_CORRUPT",
-    `${damage.message}, and ${GENERATION_FILES[1]} is unusable too: restore both from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --replace`,
+    `${damage.message}, and ${GENERATION_FILES[1]} is unusable too: restore both from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --accept-stale, which keeps its data`,
   );
 }
 

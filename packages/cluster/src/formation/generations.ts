@@ -145,6 +145,11 @@ export class Generations {
     this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.generationIntervalMs ?? HOUR_MS);
   }
 
+  /** Durably gives a stale copy a generation above the highest that other nodes are known to have seen. */
+  async overtake(): Promise<void> {
+    await this.#write(this.heardOf(this.#nodeUuid) + 1);
+  }
+
   get #isRiseDue(): boolean {
     return this.#hasMet && this.#options.clock.monotonicMs() >= this.#nextRiseMs;
   }
@@ -181,7 +186,7 @@ export class Generations {
     const { dataDirectory } = this.#options;
     return new RingtideError(
       "DATA_DIR_STALE",
-      `${dataDirectory} is a stale copy of this node's data directory: its generation is ${this.#own}, but other nodes have seen ${this.heardOf(this.#nodeUuid)}. It is missing writes that the node has acknowledged since. Restore the newest directory, or start the node with add-node.sh --replace, which rejoins the cluster and reuses the intact data files`,
+      `${dataDirectory} is a stale copy of this node's data directory: its generation is ${this.#own}, but other nodes have seen ${this.heardOf(this.#nodeUuid)}. It is missing writes that the node has acknowledged since. Restore the newest directory. Only if that is lost, start the node with add-node.sh --replace, which reuses the intact data files, and changes nothing unless the other nodes have all data`,
     );
   }
 }

@@ -106,7 +106,7 @@ export function throwWithWayBack(error: unknown): never {
   if (code !== "DISK_CORRUPT") throw error;
   throw new RingtideError(
     code,
-    `${message}. Restore a copy of the whole data directory that was made after the node's last stop, or replace this node: add-node.sh --replace with an empty data directory`,
+    `${message}. Restore a copy of the whole data directory that was made after the node's last stop, or move the directory away and keep it until add-node.sh --replace has replaced this node`,
     { details, cause: error },
   );
 }

@@ -32,8 +32,13 @@ export interface JoinOptions {
   readonly location?: string | undefined;
   /** Any members of the cluster. */
   readonly seeds: readonly NodeAddresses[];
-  /** This node replaces the member with the same addresses, whose data directory is lost. */
+  /** This node replaces a member whose data directory is lost. */
   readonly replace: boolean;
+  /** The id of that member, if the operator has named it. */
+  readonly node?: NodeId | undefined;
+  /** The UUID of that member, if this node has a stale copy of its directory. */
+  readonly replacedUuid?: string | undefined;
+  readonly heldVersion?: number | undefined;
   readonly net: Net;
   readonly clock: Clock;
   readonly random: Random;
@@ -48,31 +53,56 @@ const PAUSE_MS = 500;
 /** How long to wait for unreachable seeds or for a leader, once all seed host names resolve. */
 const MAX_WAIT_MS = 10_000;
 
+/** Asks a running cluster to admit this node. */
+export function joinCluster(options: JoinOptions): Promise<JoinResponse> {
+  return askSeeds(options, async (seed) => {
+    const answer = JSON.parse(await ask(seed, options, { isTrial: false })) as JoinResponse;
+    const source = `response of ${addressText(seed)}`;
+    checkFormation(answer.formation, source);
+    checkKnownMembers(answer.known, source);
+    return answer;
+  });
+}
+
+/** Throws if the cluster would refuse the replacement. Changes nothing. */
+export async function checkReplacement(options: JoinOptions): Promise<void> {
+  await askSeeds(options, (seed) => ask(seed, options, { isTrial: true }));
+}
+
 /**
- * Asks the members of a running cluster to admit this node, one at a time, starting with a random one. Throws a
- * member's rejection, which names the problem, or the last error if no member could respond.
+ * Asks the seeds one at a time, starting with a random one. Throws a member's rejection, which names the problem, or
+ * the last error if no member could respond.
  */
-export async function joinCluster(options: JoinOptions): Promise<JoinResponse> {
+async function askSeeds<Answer>(
+  options: JoinOptions,
+  askOne: (seed: NodeAddresses) => Promise<Answer>,
+): Promise<Answer> {
   const { clock, logger, signal, random } = options;
   const own = addressText(options.selfAddresses);
   const seeds = options.seeds.filter((seed) => addressText(seed) !== own);
   if (seeds.length === 0)
     throw new RingtideError("CONFIG_CONFLICT", "seed_nodes names no other node: list nodes of the running cluster");
   let deadline = new Deadline(clock, MAX_WAIT_MS);
+  // A member's reason says more than the silence of the seed that happens to be asked last.
+  let refusal: RingtideError | undefined;
   const start = randomBelow(random, seeds.length);
   for (let attempt = 0; ; attempt++) {
     const seed = seeds[(start + attempt) % seeds.length] as NodeAddresses;
     try {
-      return await ask(seed, options);
+      return await askOne(seed);
     } catch (error) {
       signal.throwIfAborted();
       const known = asRingtideError(error);
-      const { code, message } = known;
+      const { code, message, details } = known;
       const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
       if (unresolved.length > 0) deadline = new Deadline(clock, MAX_WAIT_MS);
       // A cluster that this node has waited for may have only just formed, and not agreed on its version yet.
-      const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && attempt > 0);
-      if (!mayPass || deadline.isOver) throw new RingtideError(code, `${addressText(seed)}: ${message}`);
+      // During an upgrade, only some of the seeds may be able to check a replacement.
+      const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && (attempt > 0 || options.replace));
+      const failure = new RingtideError(code, `${addressText(seed)}: ${message}`, { details });
+      if (!mayPass) throw failure;
+      if (hasCode(error, "NO_LEADER", "MOVE_PENDING")) refusal = failure;
+      if (deadline.isOver) throw refusal ?? failure;
       if (!unresolved.includes(seed.host))
         logger.warn("join request failed; trying the next seed", {
           code,
@@ -84,20 +114,26 @@ export async function joinCluster(options: JoinOptions): Promise<JoinResponse> {
   }
 }
 
+/** Returns the JSON text of the response. */
 async function ask(
   seed: NodeAddresses,
-  { self, selfAddresses, location, replace, net, signal }: JoinOptions,
-): Promise<JoinResponse> {
+  options: JoinOptions,
+  { isTrial }: { readonly isTrial: boolean },
+): Promise<string> {
+  const { self, selfAddresses, location, replace, net, signal } = options;
   const connection = connectMeta(net, seed, self);
   try {
-    const addresses = JSON.stringify({ ...selfAddresses, location });
-    const request = encodeMessage(JoinRequest, { hello: helloOf(self), addresses, replace });
-    const reply = await connection.unary("Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
-    const answer = JSON.parse(decodeMessage(JsonText, reply, "join response").json) as JoinResponse;
-    const source = `response of ${addressText(seed)}`;
-    checkFormation(answer.formation, source);
-    checkKnownMembers(answer.known, source);
-    return answer;
+    const request = encodeMessage(JoinRequest, {
+      hello: helloOf(self),
+      addresses: JSON.stringify({ ...selfAddresses, location }),
+      replace,
+      replacedNode: options.node ?? 0,
+      replacedUuid: options.replacedUuid ?? "",
+      isTrial,
+      heldVersion: options.heldVersion ?? 0,
+    });
+    const reply = await connection.unary(replace ? "Replace" : "Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
+    return decodeMessage(JsonText, reply, "join response").json;
   } catch (error) {
     if (hasCode(error, "UNSUPPORTED"))
       throw new RingtideError("UNSUPPORTED", `${error.message}; all nodes of the cluster have to be updated first`);

@@ -13,6 +13,7 @@ import { isFencedError } from "../base/fenced.ts";
 import { directoriesOf } from "../base/group-disks.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { replacedIn } from "../base/replaced.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
@@ -25,10 +26,11 @@ import {
   lossOf,
   markStoresMade,
   membersIn,
+  readIdentity,
   requireIdentity,
   throwWithWayBack,
 } from "../formation/identity.ts";
-import { joinCluster } from "../formation/join.ts";
+import { checkReplacement, joinCluster } from "../formation/join.ts";
 import { currentAges, reportMissingDisk } from "../formation/meet.ts";
 import { liftUnconfirmedFence, ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
@@ -75,8 +77,10 @@ export class ClusterNode {
     try {
       return await ClusterNode.#start(options, signal);
     } catch (error) {
-      if (!hasCode(error, "DATA_DIR_STALE") || options.join?.replace !== true) throw error;
-      await setAside(options);
+      const stale = hasCode(error, "DATA_DIR_STALE") && (await readIdentity(options.ports.disk, options.dataDirectory));
+      if (stale && options.join?.replace === true) await prepareReplacement(options, stale, signal);
+      else if (stale && options.join?.acceptsStale === true) await acceptStaleCopy(options, stale);
+      else throw error;
       return ClusterNode.#start(options, signal);
     }
   }
@@ -156,6 +160,37 @@ export class ClusterNode {
     await this.cluster.close();
     await this.#store.close();
   }
+}
+
+/** Clears a stale data directory for a new node, but only if the cluster can do without the old one. */
+async function prepareReplacement(options: ClusterOptions, stale: Identity, signal: AbortSignal): Promise<void> {
+  await checkReplacement({
+    ...options,
+    ...options.ports,
+    self: await describeSelf(options, stale),
+    selfAddresses: options.addresses,
+    replace: true,
+    node: options.join?.node,
+    replacedUuid: stale.nodeUuid,
+    signal,
+  });
+  await setAside(options);
+}
+
+/** Lets a stale data directory start. Its logs count as damaged, because they lack acknowledged entries. */
+async function acceptStaleCopy(options: ClusterOptions, stale: Identity): Promise<void> {
+  const log = await openLog(options, options.ports.disk, stale);
+  try {
+    for (const { group } of log.groups()) await log.distrust(group);
+  } finally {
+    await log.close();
+  }
+  const uuids = membersIn(stale).map(({ uuid }) => uuid);
+  const generations = await Generations.load({ ...options, ...options.ports }, stale.nodeUuid, uuids);
+  await generations.overtake();
+  options.ports.logger.warn(
+    "stale data directory accepted, as requested; its replicas do not vote until they have caught up. Groups without another majority wait for nodetool force-quorum",
+  );
 }
 
 /** A member ignores these flags, but a start with an empty data directory would not, as when a disk is not mounted. */
@@ -356,7 +391,9 @@ async function enterCluster(
     await identity.change({ formation });
     return formation;
   }
-  const { formation, known, ages: knownGenerations = {} } = await joinCluster({ ...how, ...join });
+  const replaced = join.replace ? await readIdentity(ports.disk, replacedIn(options.dataDirectory)) : undefined;
+  const response = await joinCluster({ ...how, ...join, replacedUuid: replaced?.nodeUuid });
+  const { formation, known, ages: knownGenerations = {} } = response;
   // Before the identity, because a node that has recorded its membership does not ask again after a crash.
   await generations.inherit(knownGenerations);
   await identity.change({ formation, known, replicas: [] });

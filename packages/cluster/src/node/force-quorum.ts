@@ -1,7 +1,9 @@
 import { asRingtideError, groupName, META_GROUP, type NodeId, RingtideError, supports } from "@ringtide/common";
 import { encodeMessage, type ForceReport, ForceRequest } from "@ringtide/proto";
 import { holdersOf, type NodeRecord, type StoredGroup } from "../base/members.ts";
+import type { NodeStatus } from "../base/status.ts";
 import { type Empty, JsonCall } from "../transport/json-call.ts";
+import { requireOtherCopies } from "./dispensable.ts";
 import type { FenceRequest } from "./fence.ts";
 import { groupsWithoutSurvivor, type LostGroup, lostGroups } from "./lost-groups.ts";
 import type { RunningCluster } from "./running-cluster.ts";
@@ -20,6 +22,7 @@ interface ForceOptions {
 
 /** What the nodes report at one moment. */
 interface Survey {
+  readonly statuses: ReadonlyMap<NodeId, NodeStatus | undefined>;
   readonly survivors: readonly NodeId[];
   readonly silent: readonly NodeId[];
   readonly withoutMajority: readonly LostGroup[];
@@ -42,6 +45,8 @@ export async function forceQuorum(cluster: RunningCluster, options: ForceOptions
   requireNamed(cluster, survey, fenced);
   const fencing = await requestFence(cluster, survey.survivors, { step: "check", nodes });
   if (!isTrial) {
+    const facts = { nodes: cluster.members, groups: survey.withoutSurvivor, statuses: survey.statuses };
+    if (!acceptsLoss) requireOtherCopies(facts, fenced);
     await requestFence(cluster, fencing, { step: "store", nodes });
     // Until now, a lost node could have returned and changed the survivors' logs and terms.
     survey = await surveyOf(cluster, fenced);
@@ -84,6 +89,7 @@ async function surveyOf(cluster: RunningCluster, lost: readonly NodeId[]): Promi
   const ids = Array.from(statuses.keys());
   const withoutSurvivor = groupsWithoutSurvivor(cluster.metaState.table.store(), statuses);
   return {
+    statuses,
     survivors: ids.filter((id) => statuses.get(id) !== undefined),
     silent: ids.filter((id) => statuses.get(id) === undefined),
     // Forcing the empty replica of a move's target would discard the group's rows without --accept-loss.

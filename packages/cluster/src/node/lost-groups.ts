@@ -31,10 +31,10 @@ export function lostGroups(
 }
 
 /** Returns the groups whose members are all silent, and of which no other node has received anything. */
-export function groupsWithoutSurvivor(
-  groups: readonly StoredGroup[],
+export function groupsWithoutSurvivor<Group extends Pick<StoredGroup, "group" | "members">>(
+  groups: readonly Group[],
   statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
-): readonly StoredGroup[] {
+): readonly Group[] {
   return groups.filter(({ group, members }) => {
     const replicas = Array.from(statuses.values()).flatMap((status) => replicaIn(status, group) ?? []);
     return members.every((id) => statuses.get(id) === undefined) && replicas.every(isEmptyReplica);

@@ -261,14 +261,18 @@ export class PeerServices {
         Hello: async (request, caller) => this.#hello(request, caller),
         Ping: (nothing, caller) => this.#ping(nothing, caller),
         Echo: (padding, caller) => this.#ping(padding, caller),
-        Join: async (request, caller) => {
-          if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
-          const answer = await admitNode(this.#running, this.#self, request, caller.remote);
-          return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinResponse);
-        },
+        Join: (request, caller) => this.#join(request, caller),
+        Replace: (request, caller) => this.#join(request, caller),
       },
       duplex: this.#groupHandlers("meta"),
     };
+  }
+
+  async #join(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
+    if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
+    const answer = await admitNode(this.#running, this.#self, request, caller.remote);
+    if (answer === undefined) return encodeJson({});
+    return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinResponse);
   }
 
   #groupHandlers(port: GroupPort): NonNullable<ServiceHandlers["duplex"]> {

@@ -73,9 +73,9 @@ it("names the remedy when both generation files are damaged, and the remedy work
     const files = ["ages.json", "ages-copy.json"];
     for (const name of files) home.write(name, "");
     expect(await startDamaged()).toMatch(
-      /ages\.json is damaged: it is empty, .* delete both .* add-node\.sh --replace/,
+      /ages\.json is damaged: it is empty, .* delete both .* add-node\.sh --accept-stale/,
     );
     for (const name of files) home.remove(name);
     expect(await startDamaged()).toMatch(/^DATA_DIR_STALE/);
-    expect(await startDamaged({ join: { replace: true } })).toBe("works");
+    expect(await startDamaged({ join: { replace: false, acceptsStale: true } })).toBe("works");
   }));

@@ -93,7 +93,9 @@ it("continues the meta group from a learner if no voter survives, and fences the
     await nodes.pass(3000);
     const onlyVoters = forceQuorum(learner, { isTrial: false, lost: metaVoters });
     await expect(onlyVoters).rejects.toThrow("node 6, a member of meta, does not respond either");
-    expect(await forceQuorum(learner, { isTrial: false })).toMatchObject({ fenced: [1, 2, 3, 4, 5, 6] });
+    await expect(forceQuorum(learner, { isTrial: false })).rejects.toThrow("--lost 1,2,3,4,5,6 --accept-loss");
+    const report = await forceQuorum(learner, { isTrial: false, acceptsLoss: true });
+    expect(report).toMatchObject({ fenced: [1, 2, 3, 4, 5, 6] });
     await nodes.until("the meta group commits again", () => lostIn(learner.metaState).length === 6);
     await expect(nodes.start(6)).rejects.toMatchObject(FENCED);
   }));

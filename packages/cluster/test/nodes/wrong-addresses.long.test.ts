@@ -138,7 +138,7 @@ it.each(["fenced", "removed"])("a %s node at a peer's address cannot fence a mem
     const one = nodes.node(1).cluster;
     nodes.world.network.partition(["n4"], ["n1", "n2", "n3"]);
     await nodes.pass(3000);
-    await forceQuorum(nodes.node(4).cluster, { isTrial: false });
+    await forceQuorum(nodes.node(4).cluster, { isTrial: false, acceptsLoss: true });
     if (how === "fenced") await forceQuorum(one, { isTrial: false, lost: [4] });
     else await one.coordinator.writeMeta(undefined, { kind: "removeNode", node: 4 });
     await nodes.until("node 4 is out", () => one.metaState.members.every(({ id, isLost }) => id !== 4 || isLost));

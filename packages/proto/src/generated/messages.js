@@ -5073,6 +5073,10 @@ export const ringtide = $root.ringtide = (() => {
             JoinRequest.prototype.hello = null;
             JoinRequest.prototype.addresses = "";
             JoinRequest.prototype.replace = false;
+            JoinRequest.prototype.replacedNode = 0;
+            JoinRequest.prototype.replacedUuid = "";
+            JoinRequest.prototype.isTrial = false;
+            JoinRequest.prototype.heldVersion = 0;
 
             JoinRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5087,6 +5091,14 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(18).string(message.addresses);
                 if (message.replace != null && $Object.hasOwnProperty.call(message, "replace") && message.replace !== false)
                     writer.uint32(24).bool(message.replace);
+                if (message.replacedNode != null && $Object.hasOwnProperty.call(message, "replacedNode") && message.replacedNode !== 0)
+                    writer.uint32(32).uint32(message.replacedNode);
+                if (message.replacedUuid != null && $Object.hasOwnProperty.call(message, "replacedUuid") && message.replacedUuid !== "")
+                    writer.uint32(42).string(message.replacedUuid);
+                if (message.isTrial != null && $Object.hasOwnProperty.call(message, "isTrial") && message.isTrial !== false)
+                    writer.uint32(48).bool(message.isTrial);
+                if (message.heldVersion != null && $Object.hasOwnProperty.call(message, "heldVersion") && message.heldVersion !== 0)
+                    writer.uint32(56).uint32(message.heldVersion);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5142,6 +5154,42 @@ export const ringtide = $root.ringtide = (() => {
                                 message.replace = value;
                             else
                                 delete message.replace;
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.replacedNode = value;
+                            else
+                                delete message.replacedNode;
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.replacedUuid = value;
+                            else
+                                delete message.replacedUuid;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isTrial = value;
+                            else
+                                delete message.isTrial;
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.heldVersion = value;
+                            else
+                                delete message.heldVersion;
                             continue;
                         }
                     }

@@ -476,8 +476,16 @@ export interface JoinRequest {
   readonly hello: HelloMessage | null;
   /** NodeAddresses as JSON, with the node's location if it has one. */
   readonly addresses: string;
-  /** The node replaces the member with these addresses, whose data directory is lost. */
+  /** The node replaces a member whose data directory is lost: the one named below, or else the one with these addresses. */
   readonly replace: boolean;
+  /** The id that the operator has named, or 0. */
+  readonly replacedNode: number;
+  /** The UUID in the node's stale data directory, or empty. */
+  readonly replacedUuid: string;
+  /** Only checks the replacement, and responds with an empty object. */
+  readonly isTrial: boolean;
+  /** The cluster version at which the node holds an upgrade, or 0. */
+  readonly heldVersion: number;
 }
 export const JoinRequest: MessageType<JoinRequest> = messageType("JoinRequest", ringtide.v1["JoinRequest"] as never);
 

@@ -1,9 +1,8 @@
 /* The report on nodes, groups and problems. */
 
-import type { NodeRecord, RunningCluster } from "@ringtide/cluster";
+import { type NodeRecord, type RunningCluster, votingMembers } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, sleep } from "@ringtide/common";
 import type { ConsoleCluster, ConsoleGroup, ConsoleNode } from "@ringtide/proto";
-import { votingMembers } from "../health/replication.ts";
 import { toleranceOf } from "../health/sites.ts";
 import { evidenceOf, PAUSE_MS, problemsOf, remarksOf } from "../operator/doctor.ts";
 import {

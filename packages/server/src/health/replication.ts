@@ -5,11 +5,14 @@
 
 import {
   type DataGroupPlan,
+  newestReplica,
   type PlannedCluster,
   plannedCluster,
   type ReplicaStatus,
   type RunningCluster,
   replicaIn,
+  voterSets,
+  votingMembers,
 } from "@ringtide/cluster";
 import { type GroupNumber, META_GROUP, type NodeId, supports } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
@@ -53,11 +56,6 @@ export function wantedMetaVoters(cluster: RunningCluster, statuses: Statuses): r
     votingMembers(statuses, { group: META_GROUP, members: cluster.metaVoters }),
     silent,
   );
-}
-
-/** Returns a group's members without its permanent learners, which only the meta group has. */
-export function votingMembers(statuses: Statuses, { group, members }: Group): readonly NodeId[] {
-  return group === META_GROUP ? [...new Set(voterSets(newestReplica(statuses, group), members).flat())] : members;
 }
 
 /** Returns all groups, the meta group first. */
@@ -126,24 +124,6 @@ function groupReplication(
     return current.every((set) => hasMajority(set, available)) && hasMajority(wanted, afterMove);
   };
   return { group, configured, upToDate, reasons, tolerableFailures: Math.max(0, spare), survives };
-}
-
-/** Returns the leader of the highest term, or else the replica of that term with the longest log. */
-export function newestReplica(statuses: Statuses, group: GroupNumber): ReplicaStatus | undefined {
-  const leads = ({ role }: ReplicaStatus): number => Number(role === "leader");
-  return Array.from(statuses.values())
-    .flatMap((status) => replicaIn(status, group) ?? [])
-    .filter(({ stopped }) => stopped === "")
-    .sort((a, b) => b.term - a.term || leads(b) - leads(a) || b.lastIndex - a.lastIndex)[0];
-}
-
-/** Returns the sets of voters that each need a majority: two during a membership change. Old releases report none. */
-export function voterSets(
-  replica: Pick<ReplicaStatus, "voters" | "votersOutgoing"> | undefined,
-  members: readonly NodeId[],
-): readonly (readonly NodeId[])[] {
-  const { voters = members, votersOutgoing = [] } = replica ?? {};
-  return votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing];
 }
 
 /** Returns why a node lacks data that the `reference` replica has, if there is a reason. */

@@ -1,6 +1,6 @@
-import { type DataGroupPlan, type NodeStatus, type RunningCluster, replicaIn } from "@ringtide/cluster";
+import { type DataGroupPlan, type NodeStatus, type RunningCluster, replicaIn, voterSets } from "@ringtide/cluster";
 import { type Clock, type Config, type GroupNumber, groupName, META_GROUP, type NodeId } from "@ringtide/common";
-import { majorityOf, voterSets } from "./replication.ts";
+import { majorityOf } from "./replication.ts";
 
 const TICK_MS = 500;
 /** An election with a split vote takes less than this many maximum election timeouts. */

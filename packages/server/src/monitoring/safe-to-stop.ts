@@ -1,7 +1,8 @@
+import { voterSets } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import { brokenPairs, brokenPairText, fullyConnected } from "../health/links.ts";
 import { blockedReason, outdatedReason } from "../health/replica-health.ts";
-import { majorityOf, voterSets } from "../health/replication.ts";
+import { majorityOf } from "../health/replication.ts";
 import type { Statuses } from "../readiness.ts";
 
 /**

@@ -37,7 +37,7 @@ function olderCopy(id: NodeId, facts: Facts): readonly Problem[] {
       problem: "node-stale",
       text: `node ${id} cannot start: its data directory is a stale copy (DATA_DIR_STALE)`,
       advice:
-        "restore its current data directory. If that is lost, start the node with add-node.sh --replace: it rejoins and reuses the data files that are still valid",
+        "restore its current data directory. Only if that is lost, start the node with add-node.sh --replace: it reuses the valid data files, and changes nothing unless the other nodes have all data",
       commands: [nodetool(facts, "status")],
     },
   ];

@@ -7,10 +7,10 @@ import {
   placeOf,
   type ReplicaStatus,
   stateDifference,
+  votingMembers,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, listed, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
-import { votingMembers } from "../health/replication.ts";
 import { nodetool, startCommand } from "./commands.ts";
 import { allGroups, type ClusterFacts, type Evidence, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 

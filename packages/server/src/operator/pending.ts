@@ -1,11 +1,11 @@
 /* Finds what `nodetool wait` is still waiting for. */
 
-import { areSame, partsNeeded } from "@ringtide/cluster";
+import { areSame, partsNeeded, votingMembers } from "@ringtide/cluster";
 import { bytesText, counted, durationText, groupName, listed, META_GROUP, supports } from "@ringtide/common";
 import type { PendingReport } from "@ringtide/proto";
 import { brokenPairs, brokenPairText } from "../health/links.ts";
 import { blockedReason, outdatedReason } from "../health/replica-health.ts";
-import { type GroupReplication, replicationOf, tolerableFailures, votingMembers } from "../health/replication.ts";
+import { type GroupReplication, replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving } from "../readiness.ts";
 import { sampleTwice } from "./doctor.ts";
 import { type ClusterFacts, leaderOf, replicaOf } from "./facts.ts";

@@ -1,16 +1,13 @@
-import { type DataGroupPlan, duePlacements, type NodeStatus, type RunningCluster } from "@ringtide/cluster";
 import {
-  type GroupNumber,
-  groupName,
-  HELD_VERSIONS,
-  type NodeId,
-  RingtideError,
-  supports,
-  VERSION,
-} from "@ringtide/common";
+  type DataGroupPlan,
+  duePlacements,
+  type RunningCluster,
+  requireDispensable,
+  requireOtherHolder,
+} from "@ringtide/cluster";
+import { groupName, type NodeId, RingtideError, supports } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
-import { newestReplica, votingMembers } from "../health/replication.ts";
-import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
+import { type ClusterFacts, collectFacts } from "./facts.ts";
 import { movesReport, msOf, plannedMove } from "./moves.ts";
 
 /** Removes a node, provided that no data is lost. With `isTrial`, only reports what would move. */
@@ -40,25 +37,6 @@ async function trashWarning(cluster: RunningCluster, node: NodeId): Promise<Pick
   return {
     warning: `UNDO DELETION needs the trash of node ${node} for ${which}, and no remaining node that responds has a copy. To keep it, copy the folder trash of its data directories to another node, and restart that node`,
   };
-}
-
-/** Throws if the cluster would switch to newer formats without `node`, which holds the upgrade at `heldVersion`. */
-export function requireOtherHolder(facts: ClusterFacts, node: NodeId, heldVersion: number | undefined): void {
-  const { clusterVersion = 1, nodes, statuses } = facts;
-  const staying = nodes.filter(({ isLeaving }) => !isLeaving).map(({ id }) => id);
-  if (heldVersion === undefined || clusterVersion > heldVersion || !staying.includes(node)) return;
-  const others = staying.filter((id) => id !== node).flatMap((id) => statuses.get(id) ?? []);
-  if (others.some((status) => preventsSwitch(status, heldVersion))) return;
-  throw new RingtideError(
-    "CONFIG_MISMATCH",
-    `removing node ${node} would finish the upgrade, which cannot be undone: no other running node has hold_upgrade_at with the same release. Set that key on another node, and run LOAD CONFIGURATION there`,
-  );
-}
-
-/** True if a node keeps the cluster at or below `clusterVersion`, by its hold or by its release. */
-function preventsSwitch({ heldVersion, version = "0.1.0" }: NodeStatus, clusterVersion: number): boolean {
-  const limit = heldVersion ?? HELD_VERSIONS[version];
-  return limit === undefined ? version !== VERSION : limit <= clusterVersion;
 }
 
 function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
@@ -101,38 +79,7 @@ function requireRemovable(facts: ClusterFacts, node: NodeId): void {
       "CLUSTER_TOO_SMALL",
       `without node ${node} there would be ${left} nodes, but each slot has ${replicas} replicas: add a node first, or lower the replication factor with nodetool replicas`,
     );
-  for (const plan of allGroups(facts)) if (plan.members.includes(node)) requireSound(facts, plan, node);
-}
-
-/**
- * The other replicas must have all data before this one is removed: a majority must be working, with no damaged files.
- * The leader's voters count, because after `force-quorum` a group has fewer than the plan lists.
- */
-function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "members">, node: NodeId): void {
-  const { group } = plan;
-  const leader = leaderOf(facts, group) || onlyVoterOf(facts, group);
-  const members = replicaOf(facts, group, leader)?.voters ?? votingMembers(facts.statuses, plan);
-  const absent = members.filter((id) => (replicaOf(facts, group, id)?.stopped ?? "down") !== "");
-  if (absent.length >= members.length / 2)
-    throw new RingtideError(
-      "NO_LEADER",
-      `removing node ${node} could lose data: ${groupName(group)} needs a majority of the nodes ${members.join(", ")}, and ${absent.join(", ")} ${absent.length === 1 ? "is" : "are"} unavailable. Start ${absent.length === 1 ? "it" : "them"} first. If the data is permanently lost, run: nodetool force-quorum`,
-    );
-  const damaged = members.find((id) => id !== node && (replicaOf(facts, group, id)?.damagedFiles ?? 0) > 0);
-  if (damaged !== undefined)
-    throw new RingtideError(
-      "MOVE_PENDING",
-      `removing node ${node} could lose data: node ${damaged} is repairing data files of ${groupName(group)} and may need node ${node} for that. Wait until it is done`,
-    );
-}
-
-/** Returns the node that is about to lead because it needs no other vote, or 0. */
-function onlyVoterOf(facts: ClusterFacts, group: GroupNumber): NodeId {
-  // A replica that lags or has lost its log may report a configuration from before the group grew.
-  const newest = newestReplica(facts.statuses, group);
-  const { voters = [], votersOutgoing = [], mayVote = true } = newest ?? {};
-  if (!mayVote || voters.length !== 1 || votersOutgoing.length > 0) return 0;
-  return voters.find((id) => replicaOf(facts, group, id) === newest) ?? 0;
+  requireDispensable(facts, node);
 }
 
 /** Builds the error that explains why no other node can take the group's replica. */

@@ -1,7 +1,14 @@
-import type { DataGroupPlan, NodeRecord, NodeStatus, ReplicaStatus, RunningCluster } from "@ringtide/cluster";
+import {
+  type DataGroupPlan,
+  type NodeRecord,
+  type NodeStatus,
+  type ReplicaStatus,
+  type RunningCluster,
+  votingMembers,
+} from "@ringtide/cluster";
 import { groupName, isLoopback, META_GROUP, type NodeId } from "@ringtide/common";
 import { nodeNotices } from "../health/node-notices.ts";
-import { replicationFacts, votingMembers } from "../health/replication.ts";
+import { replicationFacts } from "../health/replication.ts";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";

@@ -145,12 +145,11 @@ class FenceRun {
     // Without names, the command finds a lost node only after the leaders of its groups have stepped down.
     if (!isNamed) await this.cluster.run(4000);
     this.cluster.checks.expectForcedQuorum(this.#lost);
-    const command = { do: "forceQuorum", isTrial: false, ...(isNamed && { lost }) } as const;
-    const { withoutSurvivor = [] } = await this.#operate(command);
-    if (withoutSurvivor.length === 0) return;
-    await this.cluster.run(this.#random.between(0, 5000));
-    await this.#operate({ ...command, acceptsLoss: true });
-    this.#note("group recreated");
+    const command = { do: "forceQuorum", ...(isNamed && { lost }) } as const;
+    const { withoutSurvivor = [] } = await this.#operate({ ...command, isTrial: true });
+    const acceptsLoss = withoutSurvivor.length > 0;
+    await this.#operate({ ...command, isTrial: false, acceptsLoss });
+    if (acceptsLoss) this.#note("group recreated");
   }
 
   async #restart(nodes: readonly SimNode[]): Promise<void> {

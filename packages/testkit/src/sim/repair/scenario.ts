@@ -129,7 +129,7 @@ class RepairRun {
     this.#note(`node ${outage}`);
     for (const node of this.#down) {
       if (outage === "replaced") {
-        node.renew({ replace: true });
+        node.renew({ replace: true, node: this.cluster.checks.idOf(node) });
         this.cluster.supervise(node);
         this.#spread.assume(node, undefined);
       } else if (isDead) this.#spread.assumeBehind(node);
