@@ -1,4 +1,5 @@
 import type { Session } from "@ringtide/client";
+import { ticksLiteral } from "@ringtide/common";
 import type { Plant } from "@ringtide/testkit/sql-model/held/random-plant";
 import { typeName } from "@ringtide/tsfile";
 
@@ -12,10 +13,13 @@ export async function writePlant(session: Pick<Session, "execute">, plant: Plant
     }
     const { device, measurement, points } = event.series;
     const rows = points.map(
-      ({ time, value }) => `(${time}, ${typeof value === "string" ? `'${value}'` : String(value)})`,
+      ({ time, value }) =>
+        `(${ticksLiteral(time, plant.precision)}, ${typeof value === "string" ? `'${value}'` : String(value)})`,
     );
     if (event.kind === "delete")
-      await session.execute(`DELETE FROM ${device}.${measurement} WHERE time >= ${event.from} AND time <= ${event.to}`);
+      await session.execute(
+        `DELETE FROM ${device}.${measurement} WHERE time >= ${ticksLiteral(event.from, plant.precision)} AND time <= ${ticksLiteral(event.to, plant.precision)}`,
+      );
     else if (rows.length > 0)
       await session.execute(`INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join()}`);
   }

@@ -23,3 +23,12 @@ it("accepts boolean flags with or without a value, and with dashes or underscore
   });
   expect(() => tlsOf("--user")).toThrow("--user needs a value");
 });
+
+it.each([
+  ["1780028800", "looks like seconds"],
+  ["20261228", "write 2026-12-28"],
+  ["2026", "write 2026-01-01"],
+  ["28.12.2026", "write the date as 2026-12-28"],
+])("refuses the start time %s", (from, advice) => {
+  expect(() => readArguments(["--resend", "root.a", "-st", from]).resent?.rangeIn("ms")).toThrow(advice);
+});

@@ -6,6 +6,7 @@ import {
   quotedNode,
   RingtideError,
   SqlScanner,
+  ticksLiteral,
 } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, ticksOf } from "./time.ts";
@@ -260,8 +261,8 @@ function textOf(part: SqlPart, i: number, precision: Precision): string {
       if (part === null) return "NULL";
       if (part instanceof SqlPath) return part.text;
       if (part instanceof Uint8Array) return `X'${hexText(part)}'`;
-      if (part instanceof SqlTime) return String(ticksOf(part.time, part.unit, precision));
-      if (isDate(part)) return String(ticksOf(part, undefined, precision));
+      if (part instanceof SqlTime) return ticksLiteral(ticksOf(part.time, part.unit, precision), precision);
+      if (isDate(part)) return ticksLiteral(ticksOf(part, undefined, precision), precision);
       throw refused(i, `unsupported type ${part === undefined ? "undefined" : typeof part}`, "TYPE_MISMATCH");
   }
 }

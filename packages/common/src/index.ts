@@ -16,6 +16,7 @@ export { isForbiddenOnWindows } from "./file-names.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { listed } from "./listed.ts";
 export { markdownTable } from "./markdown-table.ts";
+export * from "./mistaken-times.ts";
 export * from "./names.ts";
 export * from "./null-logger.ts";
 export { isObject } from "./objects.ts";

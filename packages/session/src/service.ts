@@ -13,6 +13,7 @@ import { mayHaveAmbiguousQuotes, namesOrTexts } from "./backquotes.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
+import { requireTimesOf1970 } from "./doubtful-times.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
@@ -248,7 +249,7 @@ export class SessionService {
 
   async #parse({ principal, zone }: Session, sql: string, syntax: Syntax): Promise<ParsedStatement> {
     const { precision } = this.#options;
-    const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords };
+    const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords, checksTimes: true };
     const statement: ParsedStatement = await parseInTurns(sql, options, this.#options);
     if (statement.ambiguity === undefined) return statement;
     const mayKnow = (path: string): boolean =>
@@ -264,7 +265,7 @@ export class SessionService {
     return statement.ambiguity === undefined ? run(statement) : runAmbiguous(statement, run);
   }
 
-  async #perform(session: Session, statement: Statement, request: StatementRequest): Promise<StatementResult> {
+  async #perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {
     const { clock, cluster } = this.#options;
     const now = cluster.time.nowTicks();
     const pacer = new Pacer(clock);
@@ -273,8 +274,13 @@ export class SessionService {
     if (permitted !== undefined) await permitted;
     // Yield if necessary: checking the many paths of a long statement takes time.
     if (pacer.isDue) await pacer.pace();
-    const run = (one: Statement, how: StatementRequest) =>
-      execute(one, { ...this.#executors, session, request: how, now });
+    const { doubtfulTime } = statement;
+    const run = (one: Statement, how: StatementRequest) => {
+      const start = () => execute(one, { ...this.#executors, session, request: how, now });
+      if (doubtfulTime === undefined) return start();
+      const viewOf = (paths: readonly string[]) => this.#guard.rights.viewOf(session.principal.name, lists(paths));
+      return requireTimesOf1970(one, doubtfulTime, this.#options, viewOf).then(start);
+    };
     if (request.hasChosenPolicies === true || cluster.metaState.policies.map.size === 0) return run(statement, request);
     return executeWithPolicies(statement, request, {
       options: this.#options,

@@ -82,5 +82,7 @@ export {
   type OffsetAt,
   offsetsOf,
   parseInt64,
+  parseTimeArgument,
   parseTimestamp,
 } from "./time/times.ts";
+export { mistakeInArithmetic } from "./time/typed-times.ts";

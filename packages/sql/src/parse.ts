@@ -1,6 +1,6 @@
 import { hasSeparator, RingtideError } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
-import type { ParsedStatement, ParseOptions, Statement } from "./ast/ast.ts";
+import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { loadGrammar } from "./grammar/grammar.ts";
 import { placeOf } from "./grammar/operand.ts";
@@ -17,8 +17,9 @@ import {
 import { refusalOf } from "./grammar/refused.ts";
 import { type ScanOptions, scan } from "./grammar/scan.ts";
 import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./grammar/tokens.ts";
-import { withoutPasswordsIn } from "./passwords.ts";
+import { withoutPasswords, withoutPasswordsIn } from "./passwords.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
+import { withAdviceOnDate } from "./time/typed-times.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
@@ -44,7 +45,9 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
     const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(sql, options, syntax) : undefined;
     if (statement !== undefined) return statement;
     const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
-    throw explain(...withoutPasswordsIn(sql, refusal ?? error, syntax));
+    const mayQuote = options.checksTimes === true && withoutPasswords(sql, syntax) === sql;
+    const fault = refusal ?? (mayQuote ? withAdviceOnDate(sql, error) : error);
+    throw explain(...withoutPasswordsIn(sql, fault, syntax));
   }
 }
 
@@ -192,14 +195,40 @@ function tooLong(sql: string): Fault {
   return new Fault("SQL_SYNTAX", { offset: from, length: 1 }, `${message}; ${why}`);
 }
 
-function parseTokens(tokens: IToken[], options: ParseOptions): Statement {
+function parseTokens(tokens: IToken[], options: ParseOptions): ParsedStatement {
   const grammar = loadGrammar();
-  grammar.begin(tokens, options);
+  let doubt: Fault | undefined;
+  const onDoubtfulTime = (message: string, place: Place): void => {
+    doubt ??= new Fault("SQL_SEMANTIC", place, message);
+  };
+  const needsUniqueTimes = options.checksTimes === true && writesOrDeletes(tokens);
+  grammar.begin(tokens, { ...options, needsUniqueTimes, onDoubtfulTime });
   const statement = grammar.statement();
   const [error] = grammar.errors;
-  if (error === undefined) return statement;
+  if (error === undefined) return doubt === undefined ? statement : withDoubt(statement, doubt);
   const found = tokens.indexOf(error.token);
   throw syntaxFault(tokens, found < 0 ? tokens.length : found, options);
+}
+
+function writesOrDeletes(tokens: readonly IToken[]): boolean {
+  const type = tokens.find(({ tokenType }) => tokenType !== K.EXPLAIN && tokenType !== K.VERBOSE)?.tokenType;
+  return type === K.INSERT || type === K.DELETE;
+}
+
+function withDoubt(statement: Statement, doubt: Fault): ParsedStatement {
+  switch (statement.kind) {
+    // Rows that are numbered from 0 pass through such times.
+    case "insert":
+      return statement;
+    case "select":
+    case "selectInto":
+    case "explain":
+    case "deleteData":
+    case "explainDeletion":
+      return { ...statement, doubtfulTime: doubt.message };
+    default:
+      throw doubt;
+  }
 }
 
 /** `index` is the token at which the parser failed. Because of lookahead, that may be one token too early. */

@@ -27,6 +27,8 @@ export interface Syntax {
   readonly hasLocalTime: boolean;
   /** Days up to 31 are accepted in any month, and are clamped to its last day. */
   readonly allowsDay31: boolean;
+  /** A number in the place of a time is refused if it looks like a date, or like a time in another unit. */
+  readonly checksNumericTimes: boolean;
   /**
    * What SET TTL applies to if the path has no `.**` and there is no storage group at or below it: the devices at and
    * below the path, only that device, or nothing.
@@ -65,6 +67,7 @@ export const OWN_SYNTAX: Syntax = {
   followsCalendar: true,
   hasLocalTime: true,
   allowsDay31: false,
+  checksNumericTimes: true,
   ttlReach: "all",
   takesAnySetting: false,
   hasDisableAlign: false,

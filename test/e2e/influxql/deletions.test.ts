@@ -199,3 +199,20 @@ it("warns if truncation extends a deletion to an earlier time", async () => {
   expect(text).toMatch(/"warning".*includes the time 2 ms.*UNDO DELETION \d+/);
   expect(await own.rows("SELECT v FROM m")).toEqual([[1, 1]]);
 });
+
+it("refuses a time that InfluxDB would read as nanoseconds in 1970", async () => {
+  const own = clientOf("mistyped");
+  await own.write("m v=1 1780028800000");
+  for (const [time, advice] of [
+    ["2026-12-28", "write the date as 2026-12-28. A date needs single quotes"],
+    ["28/12/2026 + 1h", "write the date as 2026-12-28"],
+    ["20261228", "write 2026-12-28"],
+    ["2027", "write 2027-01-01"],
+    ["1780028800", "looks like seconds"],
+    ["1780028800000 + 1h", "looks like milliseconds"],
+  ])
+    expect((await own.ask(`DELETE FROM m WHERE time > ${time}`)).text).toContain(advice);
+  expect(await own.rows("SELECT v FROM m")).toHaveLength(1);
+  await remove("DELETE FROM m WHERE time >= 1780028800s", own.database);
+  expect(await own.rows("SELECT v FROM m")).toEqual([]);
+});

@@ -139,21 +139,24 @@ describe("a time in a finer unit than the cluster's", () => {
       times: [MICROS],
       columns: [{ name: "s", type: "INT32", values: [1] }],
     } as const;
-    await expect(first().execute(`INSERT INTO root.late.d(time, s) VALUES (${MICROS}, 1)`)).rejects.toEqual(late);
+    await expect(first().execute(`INSERT INTO root.late.d(time, s) VALUES (${MICROS}, 1)`)).rejects.toEqual(
+      refusal("SQL_SEMANTIC", /looks like microseconds.*counts milliseconds/),
+    );
+    await expect(first().execute(`INSERT INTO root.late.d(time, s) VALUES (+${MICROS}, 1)`)).rejects.toEqual(late);
     await expect(first().insert(tabletFromArrays(rows))).rejects.toEqual(late);
     await expect(first().insert(rawTabletFromArrays(rows))).rejects.toEqual(late);
     expect(await read(first(), "SHOW STORAGE GROUP")).not.toContainEqual(["root.late"]);
     await first("us").insert(tabletFromArrays(rows));
-    await expect(first("us").execute(`INSERT INTO root.late.d(time, s) VALUES (${MICROS}000, 1)`)).rejects.toEqual(
+    await expect(first("us").execute(`INSERT INTO root.late.d(time, s) VALUES (+${MICROS}000, 1)`)).rejects.toEqual(
       refusal("TIME_OUT_OF_RANGE", /nanoseconds.*uses microseconds/),
     );
     await first("ns").execute("INSERT INTO root.late.d(time, s) VALUES (9223372036854775807, 1)");
   });
 
-  it("may be the upper bound of a query or deletion", async () => {
+  it("may be the upper bound of a query or deletion, with a plus sign", async () => {
     await first().execute("INSERT INTO root.ranges.d(time, s) VALUES (1, 1), (2, 2)");
-    expect(await read(first(), `SELECT s FROM root.ranges.d WHERE time >= 2 AND time < ${MICROS}`)).toEqual([[2, 2]]);
-    await first().execute(`DELETE FROM root.ranges.d.s WHERE time >= 2 AND time <= ${MICROS}`);
+    expect(await read(first(), `SELECT s FROM root.ranges.d WHERE time >= 2 AND time < +${MICROS}`)).toEqual([[2, 2]]);
+    await first().execute(`DELETE FROM root.ranges.d.s WHERE time >= 2 AND time <= +${MICROS}`);
     expect(await read(first(), "SELECT s FROM root.ranges.d")).toEqual([[1, 1]]);
   });
 });

@@ -19,7 +19,7 @@ import {
   withPasswordFlag,
 } from "@ringtide/common/node";
 import { byteProgress, netWith, openSession, print, say } from "@ringtide/program";
-import { parseTimestamp } from "@ringtide/sql";
+import { parseTimeArgument } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 import { type Part, planRestore } from "./policies.ts";
@@ -58,7 +58,7 @@ function parse(words: readonly string[]) {
 type Flags = Awaited<ReturnType<typeof parse>>;
 
 function timesOf({ since, until }: Flags, { cluster: { precision } }: Backup) {
-  const ticksOf = (text: string) => parseTimestamp(text, { precision, zone: "UTC" });
+  const ticksOf = (text: string) => parseTimeArgument(text, { precision, zone: "UTC" });
   const from = since === undefined ? MIN_TIME : ticksOf(since);
   const to = until === undefined ? MAX_TIME : ticksOf(until) - 1n;
   if (from > to) throw new RingtideError("CONFIG_CONFLICT", "--since must be before --until");

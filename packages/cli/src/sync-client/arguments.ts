@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { PathPattern, type Precision, parseFlags, RingtideError, VERSION } from "@ringtide/common";
 import { readSyncClientFile, SYNC_CLIENT_SWITCHES, type SyncClientConfig } from "@ringtide/common/node";
-import { parseTimestamp } from "@ringtide/sql";
+import { parseTimeArgument } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
 const USAGE = `Usage: start-sync-client.sh [-c CONF_DIR] [--KEY VALUE ...] [--once | --verify [PATH] | --resend PATH] [--from-start]
@@ -66,7 +66,7 @@ function readResent(path: string | undefined, from: string | undefined, to: stri
     throw new RingtideError("CONFIG_INVALID_VALUE", "command line: -st and -et require --resend");
   }
   const timeOf = (text: string | undefined, initial: bigint, precision: Precision) =>
-    text === undefined ? initial : parseTimestamp(text, { precision, zone: "UTC" });
+    text === undefined ? initial : parseTimeArgument(text, { precision, zone: "UTC" });
   return {
     path: new PathPattern(path),
     rangeIn(precision) {

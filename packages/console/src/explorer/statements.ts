@@ -35,7 +35,9 @@ function spelled(name: string): string {
 }
 
 function timeLiteral(time: bigint, { precision }: Clock): string {
-  return timeText(time, { precision, zone: "UTC" }).replace(/ (.*)/, "T$1Z");
+  const text = timeText(time, { precision, zone: "UTC" });
+  // A time after the year 9999 is a number. Without a sign, it could be refused as a time in a finer unit.
+  return /^\d+$/.test(text) ? `+${text}` : text.replace(/ (.*)/, "T$1Z");
 }
 
 /** Splits a step into a count and a unit of SQL. Days are left out, because they would follow the calendar. */

@@ -10,6 +10,7 @@ import { conditionOf } from "../select/condition.ts";
 import { exactRange, hasTimeBesideOr, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
 import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
+import { checkTimes } from "./deletion-times.ts";
 
 export async function dropDatabase(
   { name, place }: StatementOf<"dropDatabase">,
@@ -43,6 +44,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const { kind, place } = deletion;
   const policies = await policyPaths(context);
   const { range, rest } = splitWhere(deletion.where, context);
+  checkTimes(deletion.where, context);
   if (kind === "dropSeries" && (range.from ?? range.to) !== undefined)
     throw new RingtideError("SQL_SEMANTIC", "DROP SERIES doesn't support time in WHERE clause");
   const { from, to } = ticksIn(range, context);

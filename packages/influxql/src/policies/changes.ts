@@ -8,6 +8,7 @@ import {
   type RetentionPolicy,
   RingtideError,
   TICKS_PER_MS,
+  ticksLiteral,
 } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
 import type { StatementContext } from "../context.ts";
@@ -78,7 +79,9 @@ async function mayHaveOlderPoints(
   )
     return true;
   const cutoff = context.now - BigInt(ageMs) * TICKS_PER_MS[context.precision];
-  const result = await context.perform(`EXPLAIN DELETE FROM ${paths.join(", ")} WHERE time < ${cutoff}`);
+  const result = await context.perform(
+    `EXPLAIN DELETE FROM ${paths.join(", ")} WHERE time < ${ticksLiteral(cutoff, context.precision)}`,
+  );
   const [batch] = result.kind === "rows" ? await Array.fromAsync(result.rows.batches) : [];
   const [_devices, _series, points, isComplete] = batch?.columns.flatMap((column) => valuesIn(column)) ?? [];
   return points !== 0n || isComplete !== true;

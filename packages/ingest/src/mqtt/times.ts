@@ -128,6 +128,8 @@ export class PayloadTimes {
     const zone = rule.zone ?? this.#zone;
     const offsetAt = this.#offsetsOf(zone);
     const firstMs = localToEpochMs(writtenMs, offsetAt);
+    // Shifting a time that the clocks skip would overwrite the row of an hour later.
+    if (firstMs + 1000 * offsetAt(firstMs) !== writtenMs) return undefined;
     const secondMs = writtenMs - 1000 * offsetAt(firstMs + DAY_MS);
     const isRepeated = !rule.isLegacy && secondMs > firstMs && secondMs + 1000 * offsetAt(secondMs) === writtenMs;
     const zoneGuess = rule.zone === undefined ? `has no zone, and was read in ${zone}` : undefined;

@@ -177,6 +177,13 @@ describe("local times in the repeated hour", () => {
   });
 });
 
+it("does not shift a local time that the clocks skip onto the row of an hour later", async () => {
+  for (const [v, hour] of ["02", "03"].entries()) await plant.send(topic, { Time: `2025-03-30T${hour}:30:00`, v });
+  const { v = [], Time = [] } = await plant.points(topic);
+  expect(v.map(([, value]) => value)).toEqual([1, 0]);
+  expect(Time.map(([, value]) => value)).toEqual(["2025-03-30T02:30:00"]);
+});
+
 describe("rows of several sensors", () => {
   const rows = (time: number) => ["a", "b"].map((sensor, i) => ({ time, sensor, value: i + 1 }));
   const cpu = (n: number) => ({

@@ -10,7 +10,7 @@ import {
   requireAllowedDestination,
 } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
-import { parseTimestamp } from "@ringtide/sql";
+import { parseTimeArgument } from "@ringtide/sql";
 import { noteOnPath } from "../exports/path-note.ts";
 import { runningTools } from "../exports/programs.ts";
 import type { Serving } from "../readiness.ts";
@@ -80,7 +80,10 @@ function modeOf(
       "CONFIG_INVALID_VALUE",
       `-ts applies only to mode 1: ${mode} exports rows regardless of their timestamps`,
     );
-  return { mode, from: String(parseTimestamp(from, { precision: cluster.record.precision, zone: config.timeZone })) };
+  return {
+    mode,
+    from: String(parseTimeArgument(from, { precision: cluster.record.precision, zone: config.timeZone })),
+  };
 }
 
 export async function deleteExport(

@@ -1,6 +1,6 @@
 import { floorDivide, groupName, RingtideError, splitPath, TICKS_PER_MS } from "@ringtide/common";
 import type { PartitionsReport } from "@ringtide/proto";
-import { formatTimestamp, parseTimestamp } from "@ringtide/sql";
+import { formatTimestamp, parseTimeArgument } from "@ringtide/sql";
 import type { Serving } from "../readiness.ts";
 import { deviceOf } from "./device.ts";
 
@@ -38,7 +38,7 @@ export async function partitionsReport(serving: Serving, path: string, range: Ti
 /** Returns the numbers of the first and the last time partition. */
 function partitionsIn({ cluster }: Serving, { from, to }: TimeRange, width: bigint): readonly [bigint, bigint] {
   const { precision } = cluster.record;
-  const read = (text: string) => floorDivide(parseTimestamp(text, { precision, zone: "UTC" }), width);
+  const read = (text: string) => floorDivide(parseTimeArgument(text, { precision, zone: "UTC" }), width);
   const present = floorDivide(cluster.time.nowTicks(), width);
   const first = from === undefined ? present : read(from);
   const last = to === undefined ? first : read(to);

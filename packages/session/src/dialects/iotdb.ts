@@ -11,6 +11,7 @@ export const IOTDB_SYNTAX: Syntax = {
   takesAnySetting: true,
   followsCalendar: false,
   allowsDay31: true,
+  checksNumericTimes: false,
   ttlReach: "storage groups",
   limitsInto: true,
   hasLocalTime: false,

@@ -59,15 +59,16 @@ export async function* pathsFound(
     yield columns[0] === undefined ? [] : valuesIn(columns[0]).map(String);
 }
 
-/** Runs a SHOW at the leaders, ignoring privileges. Time spent in the caller does not count against its deadline. */
+/** Runs a query at the leaders, by default ignoring privileges. Time spent in the caller does not count against its deadline. */
 export async function* rowsFound(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
   statement: QueryStatement,
+  visible?: View,
 ): AsyncGenerator<ColumnBatch> {
   const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
-  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible: undefined } as const;
+  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
     const { batches } = await cluster.data.read(how, (view) => executeQuery(statement, view, options));

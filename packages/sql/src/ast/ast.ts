@@ -588,9 +588,19 @@ export interface ParseOptions {
   readonly quotesKeywords?: boolean;
   /** By default, the first of the readings `usual`, `long` and `short` in which the statement is valid. */
   readonly reading?: NameReading;
+  /** Refuses times that were probably mistyped. It is not set for stored statements, which must keep their meaning. */
+  readonly checksTimes?: boolean;
+  /** Refuses a local time that is skipped or occurs twice. With `checksTimes`, the parser sets it for INSERT and DELETE. */
+  readonly needsUniqueTimes?: boolean;
+  /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
+  readonly onDoubtfulTime?: (message: string, place: Place) => void;
 }
 
-export type ParsedStatement = Statement & { readonly ambiguity?: Ambiguity };
+export type ParsedStatement = Statement & {
+  readonly ambiguity?: Ambiguity;
+  /** Set for a condition such as `time > 2026`. It is the error if the statement's series have points after 1970. */
+  readonly doubtfulTime?: string;
+};
 
 /** Set if the end or the meaning of a name in the statement depends on the reading. */
 interface Ambiguity {

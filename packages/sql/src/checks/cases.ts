@@ -2,6 +2,7 @@ import type { ParseOptions, Place } from "../ast/ast.ts";
 import type { Operand } from "../grammar/operand.ts";
 import { K } from "../grammar/tokens.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
+import { checkCompared } from "./compared-times.ts";
 
 interface CaseParts {
   /** `CASE x WHEN …` */
@@ -17,7 +18,11 @@ export function caseOf({ subject, pairs, other, place }: CaseParts, options: Par
   const inputs = pairs.map((operand, at) =>
     at % 2 === 1 && isNull(operand) ? nullAt(operand) : inputOf(operand, options),
   );
-  if (subject !== undefined) inputs.unshift(inputOf(subject, options));
+  if (subject !== undefined) {
+    const compared = pairs.filter((_, at) => at % 2 === 0);
+    checkCompared(subject, compared, options);
+    inputs.unshift(inputOf(subject, options));
+  }
   if (other !== undefined && !isNull(other)) inputs.push(inputOf(other, options));
   return callWith(subject === undefined ? "case" : "case of", inputs, place);
 }

@@ -19,6 +19,7 @@ import { Fault, lengthOf, Plus, Prefix } from "../grammar/tokens.ts";
 import { movedTime } from "../time/moved-time.ts";
 import { ticksOf } from "../time/times.ts";
 import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
+import { checkAfterDate, checkCompared } from "./compared-times.ts";
 import { tagValueOf } from "./tag-conditions.ts";
 
 const SIGNS: Readonly<Record<string, Comparison>> = {
@@ -47,6 +48,8 @@ const EXCESS_DIGITS: Readonly<Record<ParseOptions["precision"], RegExp>> = {
 export function comparisonOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const comparison = SIGNS[sign.image] ?? "=";
   const place = placeOver(left, right);
+  checkCompared(left, [right], options);
+  checkCompared(right, [left], options);
   if (meetsName(left, right) || (right.kind === "series" && !isSpan(right) && meetsName(right, left)))
     return callWith(comparison, [inputOf(left, options, true), inputOf(right, options, true)], place);
   const areSeries = left.kind === "series" && right.kind === "series" && !isSpan(right);
@@ -122,6 +125,7 @@ export function arithmeticOf(left: Operand, sign: IToken, right: Operand, option
     const start = left.kind === "time" ? left.time : storedTimeOf(left, options);
     return { kind: "time", time: movedTime(start, sign, right.path, options), place: placeOver(left, right) };
   }
+  if (left.kind === "date") checkAfterDate(left, sign, right, options);
   const name = sign.image as "+" | "-" | "*" | "/" | "%";
   return callWith(name, [inputOf(left, options, true), inputOf(right, options, true)], placeOver(left, right));
 }
@@ -169,6 +173,7 @@ export function membershipOf(
 ): Operand {
   const name = isNegated ? "not in" : "in";
   const last = members.at(-1) ?? subject;
+  checkCompared(subject, members, options);
   if (!isComputed(subject)) return conditionOf(simpleTest(name, subject, members, options), placeOver(subject, last));
   const constants = members.map((member) => inputOf(asConstant(member), options));
   return callWith(name, [inputOf(subject, options), ...constants], placeOver(subject, last));
@@ -184,6 +189,9 @@ export function rangeOf(
   options: ParseOptions,
 ): Operand {
   const place = placeOver(subject, high);
+  checkCompared(subject, [low, high], options);
+  checkCompared(low, [subject], options);
+  checkCompared(high, [subject], options);
   if (
     !isFilter ||
     isComputed(subject) ||

@@ -3,6 +3,7 @@ import type { IToken } from "chevrotain";
 import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
 import { parseInt64, parseTimestamp, ticksOf } from "../time/times.ts";
+import { adviceOnDecimal, checkNumericTime } from "../time/typed-times.ts";
 import { INTERVAL } from "./time-tokens.ts";
 import {
   BACKQUOTED,
@@ -217,6 +218,7 @@ export function timeOf(operand: Operand, options: ParseOptions): TimeExpression 
     case "time":
       return operand.time;
     case "integer": {
+      checkNumericTime(operand.text, operand.place, options);
       const value = parseInt64(operand.text);
       if (value !== undefined) return { kind: "ticks", value };
       throw new Fault(
@@ -227,13 +229,17 @@ export function timeOf(operand: Operand, options: ParseOptions): TimeExpression 
     }
     case "string": {
       const text = unquote(operand.token);
+      checkNumericTime(text.trim(), operand.place, options, true);
       return locate(operand.place, () => ({ kind: "ticks", value: parseTimestamp(text, options) }));
     }
     case "word":
     case "decimal":
     case "series":
-    case "call":
-      throw new Fault("SQL_SEMANTIC", operand.place, "a time must be an integer, a date, or now()");
+    case "call": {
+      const advice = operand.kind === "decimal" ? adviceOnDecimal(operand.text, options) : undefined;
+      const message = "a time must be an integer, a date, or now()";
+      throw new Fault("SQL_SEMANTIC", operand.place, advice === undefined ? message : `${message}: ${advice}`);
+    }
   }
 }
 

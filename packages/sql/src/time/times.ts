@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { datesMeantBy, mistakeInNumber, RingtideError } from "@ringtide/common";
 import type { Duration, ParseOptions, TimeExpression } from "../ast/ast.ts";
 import { shorten } from "../grammar/tokens.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
@@ -36,6 +36,8 @@ const NANOS_PER_UNIT: Readonly<Record<string, bigint>> = {
   us: 1_000n,
   ns: 1n,
 };
+
+const DAY_MS = 86_400_000;
 
 /** 10,000 years: more than anyone needs, and small enough for exact month arithmetic. */
 const MAX_MONTHS = 120_000n;
@@ -158,9 +160,8 @@ function unknownZone(zone: string): RingtideError {
  * back), returns the earlier instant. If it is skipped (clocks go forward), shifts it by the gap.
  */
 export function localToEpochMs(localMs: number, offsetAt: OffsetAt): number {
-  const dayMs = 86_400_000;
-  const before = offsetAt(localMs - dayMs) * 1000;
-  const after = offsetAt(localMs + dayMs) * 1000;
+  const before = offsetAt(localMs - DAY_MS) * 1000;
+  const after = offsetAt(localMs + DAY_MS) * 1000;
   if (before === after || offsetAt(localMs - before) * 1000 === before) return localMs - before;
   return offsetAt(localMs - after) * 1000 === after ? localMs - after : localMs - before;
 }
@@ -195,10 +196,8 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   if (/^[+-]?\d+$/.test(trimmed)) return ticksOfNumber(trimmed);
   const match = TIMESTAMP.exec(trimmed);
   if (match === null) {
-    throw new RingtideError(
-      "SQL_SYNTAX",
-      `'${shorten(text)}' is not a valid time: expected a whole number or a date such as 2020-01-31 10:00:00.000+08:00`,
-    );
+    const advice = adviceOnDate(trimmed) ?? "expected a whole number or a date such as 2020-01-31 10:00:00.000+08:00";
+    throw new RingtideError("SQL_SYNTAX", `'${shorten(text)}' is not a valid time: ${advice}`);
   }
   const [, year = "", , month = "", day = "", hour = "0", minute = "0", second = "0", fraction = ""] = match;
   const offset = match[9] ?? match[10];
@@ -206,6 +205,9 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   if ((options.syntax ?? OWN_SYNTAX).allowsDay31 && Number(day) <= 31)
     fields[2] = Math.min(Number(day), daysIn(Number(year), Number(month)));
   const localMs = localMilliseconds(fields, trimmed);
+  // A day has one start, even if its midnight is skipped or repeated.
+  if (options.needsUniqueTimes === true && offset === undefined && match[5] !== undefined)
+    requireUnique(localMs, options.zone, trimmed);
   const secondMs = localToEpochMs(localMs, offsetsOf(offset ?? options.zone));
   const nanos = BigInt(secondMs) * NANOS_PER_MS + nanosOfFraction(fraction, trimmed);
   const nanosPerTick = NANOS_PER_TICK[options.precision];
@@ -218,6 +220,39 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   const ticks = nanos / nanosPerTick;
   if (!isInt64(ticks)) throw outOfRange(text);
   return ticks;
+}
+
+/** Like `parseTimestamp`, for a time that a person has given to a tool. Also throws SQL_SEMANTIC if it is ambiguous. */
+export function parseTimeArgument(text: string, { precision, zone }: ParseOptions): bigint {
+  const mistake = mistakeInNumber(text.trim(), precision);
+  if (mistake !== undefined) throw new RingtideError("SQL_SEMANTIC", withAdviceOnTicks(mistake.message, text.trim()));
+  return parseTimestamp(text, { precision, zone, needsUniqueTimes: true });
+}
+
+export function withAdviceOnTicks(message: string, digits: string): string {
+  return `${message}. If the number is right, write +${digits}`;
+}
+
+/** Says how to write a date that has another spelling. Returns undefined if the text is no date. */
+export function adviceOnDate(text: string): string | undefined {
+  const dates = datesMeantBy(text);
+  return dates.length === 0 ? undefined : `write the date as ${dates.join(" or ")}`;
+}
+
+function requireUnique(localMs: number, zone: string, text: string): void {
+  const offsetAt = offsetsOf(zone);
+  const offsets = [offsetAt(localMs - DAY_MS), offsetAt(localMs + DAY_MS)];
+  if (offsets[0] === offsets[1]) return;
+  const fitting = offsets.filter((offset) => offsetAt(localMs - offset * 1000) === offset);
+  if (fitting.length === 1) return;
+  const problem =
+    fitting.length === 0
+      ? `does not exist in ${zone}, because the clocks go forward`
+      : `occurs twice in ${zone}, because the clocks go back`;
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `'${shorten(text)}' ${problem}: add its offset, ${offsets.map(formatOffset).join(" or ")}`,
+  );
 }
 
 /** True if the order of two times does not depend on now(). */

@@ -56,8 +56,9 @@ export class SeriesSource implements TableSource {
 
   explain(scan: Scan): readonly string[] {
     return this.#plan(scan).flatMap(([span, { items }]) => {
-      const latest = scan.isLatest && lastStatementOf(this.#series, span, scan);
-      const rows = (!scan.isLatest || scan.aggregation) && statementOf(this.#series, items, span, scan);
+      const latest = scan.isLatest && lastStatementOf(this.#series, span, scan, this.#precision);
+      const rows =
+        (!scan.isLatest || scan.aggregation) && statementOf(this.#series, items, span, scan, this.#precision);
       return [latest, rows].filter((sql) => typeof sql === "string");
     });
   }
@@ -101,7 +102,7 @@ export class SeriesSource implements TableSource {
    * stale data, so an ordinary scan, which then has nothing to read, reports only the latter.
    */
   async *#readLatest(reading: Reading, span: Span): AsyncGenerator<Batch, boolean> {
-    const result = await this.#open(reading, (scan) => lastStatementOf(this.#series, span, scan));
+    const result = await this.#open(reading, (scan) => lastStatementOf(this.#series, span, scan, this.#precision));
     if (result === undefined) return true;
     let hasRows = false;
     for await (const batch of latestRows(result, this.#series, reading.scan, this.#precision)) {
@@ -119,7 +120,7 @@ export class SeriesSource implements TableSource {
     { items, outputs }: Projection,
     start?: Position,
   ): AsyncGenerator<Batch, Position | undefined> {
-    const result = await this.#open(reading, (scan) => statementOf(this.#series, items, span, scan));
+    const result = await this.#open(reading, (scan) => statementOf(this.#series, items, span, scan, this.#precision));
     if (result === undefined) return undefined;
     for (const note of result.notes) reading.notice(note);
     const places = Map.groupBy(result.columns.entries(), ([, { name }]) => items[Number(name.slice(1))]);

@@ -1,6 +1,14 @@
 /* Writes the Ringtide statements of a scan. */
 
-import { floorDivide, hasCode, PathPattern, type Precision, splitPath, TICKS_PER_MS } from "@ringtide/common";
+import {
+  floorDivide,
+  hasCode,
+  PathPattern,
+  type Precision,
+  splitPath,
+  TICKS_PER_MS,
+  ticksLiteral,
+} from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { DeviceFilter, Scan, TableColumn } from "../base/tables.ts";
@@ -42,9 +50,10 @@ export function spansOf({ range, aggregation }: Scan, aggregates: boolean, preci
   const first = max(from, max(last - MAX_WINDOWS * size, tickFrom(aggregation?.alignedFromUs ?? 0n)));
   const start = floorDivide(first, size) * size;
   if (first > last || last + size >= MAX_TIME) return [{ from, to }];
+  const bounds = `${ticksLiteral(start, precision)}, ${ticksLiteral(last + 1n, precision)}`;
   const spans: Span[] = [
     { from, to: first - 1n },
-    { from: first, to: last, isAggregated: true, groupBy: ` GROUP BY ([${start}, ${last + 1n}), ${size}${precision})` },
+    { from: first, to: last, isAggregated: true, groupBy: ` GROUP BY ([${bounds}), ${size}${precision})` },
     { from: last + 1n, to },
   ];
   return spans.filter((span) => span.from <= span.to);
@@ -71,29 +80,41 @@ export function markerOf({ table }: SeriesTable): string {
 }
 
 /** Item i is named `c` followed by i. Returns undefined if the filters exclude all devices. */
-export function statementOf(series: SeriesTable, items: readonly string[], span: Span, scan: Scan): string | undefined {
-  const source = sourceOf(series, items.length, span, scan);
+export function statementOf(
+  series: SeriesTable,
+  items: readonly string[],
+  span: Span,
+  scan: Scan,
+  precision: Precision,
+): string | undefined {
+  const source = sourceOf(series, items.length, span, scan, precision);
   const select = items.map((item, at) => `${item} AS c${at}`).join(", ");
   const clause = span.groupBy ?? (scan.limit === undefined ? "" : ` LIMIT ${scan.limit}`);
   return source && `SELECT ${select} ${source}${clause} ALIGN BY DEVICE ALL AS ${markerOf(series)}`;
 }
 
 /** It selects all fields, because any of them can make a row the latest. Its `*` also matches the devices below. */
-export function lastStatementOf(series: SeriesTable, span: Span, scan: Scan): string | undefined {
-  const source = sourceOf(series, 1, span, scan);
+export function lastStatementOf(series: SeriesTable, span: Span, scan: Scan, precision: Precision): string | undefined {
+  const source = sourceOf(series, 1, span, scan, precision);
   return source && `SELECT LAST * ${source}`;
 }
 
 /** The clauses FROM and WHERE. */
-function sourceOf(series: SeriesTable, items: number, span: Span, { filters }: Scan): string | undefined {
+function sourceOf(
+  series: SeriesTable,
+  items: number,
+  span: Span,
+  { filters }: Scan,
+  precision: Precision,
+): string | undefined {
   const listed = listedDevices(series, filters);
   if (listed?.length === 0) return undefined;
   const isShort = listed && listed.length * items <= MAX_PATTERNS && listed.join().length <= MAX_CONDITION_LENGTH;
   const from = (isShort ? listed : series.devices).map(pathText).join(", ");
   const tags = filters.flatMap((filter) => tagCondition(series, filter) ?? []);
   const conditions = tags.join().length > MAX_CONDITION_LENGTH ? [] : tags;
-  if (span.from > MIN_TIME) conditions.push(`time >= ${span.from}`);
-  if (span.to < MAX_TIME) conditions.push(`time <= ${span.to}`);
+  if (span.from > MIN_TIME) conditions.push(`time >= ${ticksLiteral(span.from, precision)}`);
+  if (span.to < MAX_TIME) conditions.push(`time <= ${ticksLiteral(span.to, precision)}`);
   const where = conditions.length === 0 ? "" : ` WHERE ${conditions.join(" AND ")}`;
   return `FROM ${from}${where}`;
 }

@@ -1,5 +1,5 @@
 import { asRingtideError, type Precision, TICKS_PER_MS } from "@ringtide/common";
-import { isFixedOffset, offsetsOf, parseTimestamp } from "@ringtide/sql";
+import { isFixedOffset, offsetsOf, parseTimeArgument, parseTimestamp } from "@ringtide/sql";
 import { type DateOrder, type ReadOptions, Refusal, shown } from "../options.ts";
 import { DATE_ORDERS, DAY_MS, isoOf } from "./dates.ts";
 import { type TimePattern, timePattern } from "./time-pattern.ts";
@@ -75,7 +75,7 @@ export class TimeReader {
     this.#options = options;
     this.#precision = precision;
     this.#pattern = patternOf(options);
-    this.#start = start === undefined ? 0n : parseTimestamp(start, { precision, zone });
+    this.#start = start === undefined ? 0n : parseTimeArgument(start, { precision, zone });
     this.#smallest = form.refusesSmall === true ? SMALL_MS * TICKS_PER_MS[precision] : undefined;
   }
 

@@ -130,12 +130,12 @@ function anyChange(random: SeededRandom): string {
   const kind = random.unit();
   if (kind < 0.12) {
     const path = random.pick([`${device}.${measurement}`, `${device}.*`, "root.plant0.**"]);
-    return `DELETE FROM ${path} WHERE time >= ${from * STEP_MS} AND time <= ${(from + random.below(60)) * STEP_MS}`;
+    return `DELETE FROM ${path} WHERE time >= +${from * STEP_MS} AND time <= +${(from + random.below(60)) * STEP_MS}`;
   }
   if (kind < 0.16) return random.pick(["FLUSH", "FLUSH", "FULL MERGE"]);
   const rows = Array.from(
     { length: 1 + random.below(8) },
-    (_, i) => `(${(from + i) * STEP_MS}, ${random.below(1000)})`,
+    (_, i) => `(+${(from + i) * STEP_MS}, ${random.below(1000)})`,
   );
   return `INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join(", ")}`;
 }

@@ -1,3 +1,4 @@
+import { ticksLiteral } from "@ringtide/common";
 import type { Dice } from "../dice.ts";
 import {
   ALL_TIME,
@@ -139,7 +140,8 @@ function explicitWindows(dice: Dice, plant: Plant): Windows {
         : { time: start, from: start, to: end },
     );
   }
-  const range = includesEnd ? `(${from}, ${to}]` : `[${from}, ${to})`;
+  const bounds = `${ticksLiteral(from, plant.precision)}, ${ticksLiteral(to, plant.precision)}`;
+  const range = includesEnd ? `(${bounds}]` : `[${bounds})`;
   return { sql: `(${range}, ${length}${plant.precision}, ${step}${plant.precision})`, list };
 }
 
@@ -203,9 +205,16 @@ export function mayBeRefused({ layout, items, filter }: HeldQuery, computesHere:
 const GROUPINGS: Partial<Record<Layout, string>> = { level: "LEVEL = 2", "tag groups": "TAGS(line)" };
 const ALIGNMENTS: Partial<Record<Layout, string>> = { device: "DEVICE", "tag sets": "TAGS(line)", "one set": "TAGS()" };
 
-function rangeConditions({ from, to }: Span): string[] {
-  if (to === from + 1n) return [`time = ${from}`];
-  return [...(from === ALL_TIME.from ? [] : [`time >= ${from}`]), ...(to === ALL_TIME.to ? [] : [`time < ${to}`])];
+function timeTest(comparison: string, time: bigint, { precision }: Plant): string {
+  return `time ${comparison} ${ticksLiteral(time, precision)}`;
+}
+
+function rangeConditions({ from, to }: Span, plant: Plant): string[] {
+  if (to === from + 1n) return [timeTest("=", from, plant)];
+  return [
+    ...(from === ALL_TIME.from ? [] : [timeTest(">=", from, plant)]),
+    ...(to === ALL_TIME.to ? [] : [timeTest("<", to, plant)]),
+  ];
 }
 
 function clause(keyword: string, parts: readonly (string | undefined)[], separator = ", "): string {
@@ -217,11 +226,11 @@ export function heldSql(
   plant: Plant,
   { layout, items, range, hole, filter, windows, descending, page }: HeldQuery,
 ): string {
-  const outsideHole = hole && `(time < ${hole.from} OR time >= ${hole.to})`;
+  const outsideHole = hole && `(${timeTest("<", hole.from, plant)} OR ${timeTest(">=", hole.to, plant)})`;
   return [
     `SELECT ${items.map(({ sql }) => sql).join(", ")}`,
     ` FROM ${layout === "one device" ? plant.machines[0]?.device : `${PLANT}.*.*`}`,
-    clause("WHERE", [...rangeConditions(range), outsideHole, filter?.sql], " AND "),
+    clause("WHERE", [...rangeConditions(range, plant), outsideHole, filter?.sql], " AND "),
     clause("GROUP BY", [windows?.sql, GROUPINGS[layout]]),
     descending ? " ORDER BY TIME DESC" : "",
     page === undefined ? "" : ` LIMIT ${page.limit} OFFSET ${page.offset}`,

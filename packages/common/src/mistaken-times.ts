@@ -1,0 +1,123 @@
+/* Recognizes dates that are not written year first, and numbers that were not meant as ticks. */
+
+import { type Precision, TICKS_PER_MS } from "./time.ts";
+
+const UNITS = [
+  { unit: "s", name: "seconds", nanos: 1_000_000_000n },
+  { unit: "ms", name: "milliseconds", nanos: 1_000_000n },
+  { unit: "us", name: "microseconds", nanos: 1000n },
+  { unit: "ns", name: "nanoseconds", nanos: 1n },
+] as const;
+
+/** In another unit, a number from these years is a mistake. Limits such as 2^53 and 2^63 - 1 are later in each unit. */
+const RECENT_SECONDS = { from: 946_598_400n, to: 4_102_444_800n };
+const SECONDS_TO_1971 = 31_536_000n;
+/** A number in a coarser unit from these years, 1971 to 2286, may be a mistake. */
+const COARSER_SECONDS = { from: SECONDS_TO_1971, to: 10_000_000_000n };
+/** The same for a finer unit, from 1980. Smaller numbers can be valid times before the year 10000. */
+const FINER_SECONDS = { from: 315_532_800n, to: RECENT_SECONDS.to };
+
+const MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
+const YEAR = /^(?:19|20)\d\d$/;
+const CLOCK = /(?:T|[ ,]+)(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?)$/i;
+const MAX_DATE_LENGTH = 64;
+
+/** Returns each date that a spelling such as `28.12.2026 10:00`, `Dec 28, 2026` or `2026-12` can mean, in ISO form. */
+export function datesMeantBy(text: string): readonly string[] {
+  if (text.length > MAX_DATE_LENGTH) return [];
+  const clock = CLOCK.exec(text)?.[1];
+  const words = text.replace(CLOCK, "").split(/[-/._,\s\u2010-\u2015\u2212]+|(?<=\d)(?=[a-z]{3})|(?<=[a-z])(?=\d)/i);
+  const parts = words.filter((word) => word !== "").map((word) => word.replace(/(?<=\d)(?:st|nd|rd|th)$/i, ""));
+  return datesOfParts(parts).map((date) => (clock === undefined ? date : `${date}T${clock}`));
+}
+
+function datesOfParts(parts: readonly string[]): readonly string[] {
+  const [a = "", b = "", c = ""] = parts;
+  let dates: readonly (string | undefined)[] = [];
+  if (parts.length === 3) dates = [dateOf(a, b, c), dateOf(c, b, a), dateOf(c, a, b)];
+  else if (parts.length === 2)
+    dates = [YEAR.test(a) ? dateOf(a, b, "1") : YEAR.test(b) ? dateOf(b, a, "1") : undefined];
+  else if (parts.length === 1 && YEAR.test(a)) dates = [dateOf(a, "1", "1")];
+  return [...new Set(dates)].filter((date) => date !== undefined);
+}
+
+function dateOf(year: string, month: string, day: string): string | undefined {
+  if (!/^(?:19|20)?\d\d$/.test(year) || !/^\d\d?$/.test(day)) return undefined;
+  const fullYear = year.length === 4 ? Number(year) : Number(year) + (Number(year) < 70 ? 2000 : 1900);
+  const index = /^\d\d?$/.test(month) ? Number(month) - 1 : MONTHS.indexOf(month.slice(0, 3).toLowerCase());
+  const date = new Date(Date.UTC(fullYear, index, Number(day)));
+  return date.getUTCMonth() === index ? date.toISOString().slice(0, 10) : undefined;
+}
+
+/** A date with a full year, followed by the hour, minute, second and millisecond as far as they are given. */
+function datesOfLongNumber(digits: string): readonly string[] {
+  const clock = /^\d{8}(?:([01]\d|2[0-3])(?:([0-5]\d)(?:([0-5]\d)(\d{3})?)?)?)?$/.exec(digits);
+  if (clock === null) return [];
+  const [, hour, minute = "00", second, ms] = clock;
+  const time = hour === undefined ? "" : `T${hour}:${minute}${second ? `:${second}` : ""}${ms ? `.${ms}` : ""}`;
+  const yearFirst = dateOf(digits.slice(0, 4), digits.slice(4, 6), digits.slice(6, 8));
+  const yearLast = datesOfParts([digits.slice(0, 2), digits.slice(2, 4), digits.slice(4, 8)]);
+  return [...new Set([yearFirst, ...yearLast])].flatMap((date) => (date === undefined ? [] : date + time));
+}
+
+/** A year, a month, or a date without its century or a leading zero. */
+function datesOfShortNumber(digits: string): readonly string[] {
+  if (digits.length === 4) return datesOfParts([digits]);
+  if (digits.length === 7) return datesOfLongNumber(`0${digits}`);
+  if (digits.length === 12 && /^[23]/.test(digits)) return datesOfLongNumber(`20${digits}`);
+  if (digits.length !== 6) return [];
+  return [
+    ...datesOfParts([digits.slice(0, 4), digits.slice(4)]),
+    ...datesOfParts([digits.slice(0, 2), digits.slice(2)]),
+    ...datesOfParts([digits.slice(0, 2), digits.slice(2, 4), digits.slice(4)]),
+  ];
+}
+
+export interface MistakenNumber {
+  /** Says what the number looks like, and how to write that. */
+  readonly message: string;
+  /** False for a number such as 2026, which is as likely to be a timestamp in data that is counted from 0. */
+  readonly isCertain: boolean;
+}
+
+/** Returns undefined unless unsigned digits look like a time in another unit, or like a date without separators. */
+export function mistakeInNumber(digits: string, precision: Precision): MistakenNumber | undefined {
+  if (digits.length < 4 || digits.length > 19 || !/^\d+$/.test(digits)) return undefined;
+  const own = UNITS.find(({ unit }) => unit === precision) ?? UNITS[1];
+  const looksLikeDate = (dates: readonly string[], isCertain: boolean): MistakenNumber => ({
+    message: `${digits} looks like a date, but a number counts ${own.name} since 1970: write ${dates.join(" or ")}`,
+    isCertain,
+  });
+  const dates = datesOfLongNumber(digits);
+  const value = BigInt(digits);
+  for (const { name, nanos } of UNITS) {
+    if (nanos === own.nanos) continue;
+    const seconds = (value * nanos) / 1_000_000_000n;
+    const isRecent = seconds >= RECENT_SECONDS.from && seconds <= RECENT_SECONDS.to;
+    const { from, to } = nanos > own.nanos ? COARSER_SECONDS : FINER_SECONDS;
+    const meansNoLimit = nanos < own.nanos && /^9+$/.test(digits);
+    if (seconds < from || seconds > to || meansNoLimit) continue;
+    if (!isRecent && dates.length > 0) break;
+    const date = new Date(Number((value * nanos) / 1_000_000n)).toISOString().replace(".000Z", "Z");
+    const ticks = (value * nanos) / own.nanos;
+    const meant = [`${ticks}`, date, ...dates].join(" or ");
+    return {
+      message: `${digits} looks like ${name} since 1970, but a number counts ${own.name}: write ${meant}`,
+      isCertain: isRecent,
+    };
+  }
+  if (dates.length > 0) return looksLikeDate(dates, true);
+  const possible = datesOfShortNumber(digits);
+  return possible.length === 0 ? undefined : looksLikeDate(possible, false);
+}
+
+/** Writes any timestamp for a statement. A plus sign says that a number is meant as ticks, whatever it looks like. */
+export function ticksLiteral(ticks: bigint | number, precision: Precision): string {
+  const text = String(ticks);
+  return mistakeInNumber(text, precision) === undefined ? text : `+${text}`;
+}
+
+/** The first tick of 1971. Timestamps that are counted from 0 stay below it. */
+export function endOf1970(precision: Precision): bigint {
+  return SECONDS_TO_1971 * 1000n * TICKS_PER_MS[precision];
+}
