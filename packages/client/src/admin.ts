@@ -55,7 +55,7 @@ export interface NodeReport {
   readonly version?: string | null;
   readonly longestTurnMs: number | null;
   readonly oldestPendingSyncMs: number | null;
-  /** 0: enough disk space. 1: inserts are rejected. 2: all writes are rejected. */
+  /** 0: enough disk space. 1: inserts are rejected. 2: only writes that free space are accepted. */
   readonly diskLevel: number | null;
   /** Free space on the fullest file system that holds data or the log. */
   readonly diskFreeBytes: number | null;

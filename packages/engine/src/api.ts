@@ -365,10 +365,13 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
   usage(storageGroups: readonly string[]): Promise<ReplicaUsage>;
   /** Returns those of these files that may have any deleted point, or any point of a group that has split off. */
   findAffectedFiles(indexes: readonly number[]): Promise<readonly number[]>;
-  /** Returns the files that are worth rewriting because of deleted points. Like the next two, it reads only samples. */
-  findGarbage(): Promise<readonly DeadFile[]>;
+  /**
+   * Returns the files that are worth rewriting because of deleted points. With `isShortOfSpace`, a small share of them is
+   * enough. Like the next two, it reads only samples.
+   */
+  findGarbage(isShortOfSpace?: boolean): Promise<readonly DeadFile[]>;
   /** Returns the files that are worth rewriting because of expired and deleted points. */
-  findExpired(expired: readonly Expired[]): Promise<ExpiredFiles>;
+  findExpired(expired: readonly Expired[], isShortOfSpace?: boolean): Promise<ExpiredFiles>;
   /**
    * Returns the files in which late rows overlap, or deletions touch, many blocks. Several files are returned together
    * only if they are in the same of the `stretches` of adjacent files, and have at most `maxBytes`.

@@ -365,8 +365,8 @@ export class Engine implements ReplicaStorage {
   }
 
   readonly findAffectedFiles = (indexes: readonly number[]) => this.#searches.findAffectedFiles(indexes, this.epoch);
-  readonly findGarbage: FileSearches["findGarbage"] = () => this.#searches.findGarbage();
-  readonly findExpired: FileSearches["findExpired"] = (expired) => this.#searches.findExpired(expired);
+  readonly findGarbage: FileSearches["findGarbage"] = (...request) => this.#searches.findGarbage(...request);
+  readonly findExpired: FileSearches["findExpired"] = (...request) => this.#searches.findExpired(...request);
   readonly findSlowFiles: FileSearches["findSlowFiles"] = (...request) => this.#searches.findSlowFiles(...request);
 
   async compacted({ mayUseReserve = false } = {}): Promise<void> {

@@ -11,6 +11,7 @@ export {
   encodeWrittenRows,
   hasDeletedTimes,
   hasFilter,
+  isDeletion,
   isImport,
   isShared,
   markPathsNest,
@@ -92,5 +93,6 @@ export { type ArchivedTrash, linkTrash, readExpiredRows } from "./trash/expired-
 export { readTrash } from "./trash/read-trash.ts";
 export { CleaningTurns } from "./writing/cleaning-turns.ts";
 export { COMPACT_FILES, compactFiles } from "./writing/compact-task.ts";
+export { rewriteRoomBytes } from "./writing/dead-files.ts";
 export { ENCODE_MEMTABLE, encodeMemtable, FlushThread } from "./writing/flush-task.ts";
 export { knownDigestVersion, NEWEST_DIGEST_VERSION } from "./writing/state-digest.ts";

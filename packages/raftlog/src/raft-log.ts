@@ -126,6 +126,7 @@ function decodePlace(record: Uint8Array, broken: (problem: string, cause: unknow
  * segment files. `append` takes effect in memory immediately, and resolves when it is durable.
  */
 export class RaftLog {
+  readonly directory: string;
   readonly #groups: Map<GroupNumber, GroupLog>;
   readonly #segments: SegmentList;
   readonly #recovered: Recovered;
@@ -137,6 +138,7 @@ export class RaftLog {
   #closed: Promise<void> | undefined;
 
   private constructor(options: RaftLogOptions, recovered: Recovered) {
+    this.directory = options.directory;
     this.#recovered = recovered;
     this.#rotateBytes = options.rotateBytes ?? Number.POSITIVE_INFINITY;
     this.#groups = recovered.groups;

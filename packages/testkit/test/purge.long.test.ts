@@ -1,7 +1,7 @@
 import { NodeFiles } from "@ringtide/testkit";
 import { expect, it } from "vitest";
 import { backingUp, DEVICES, refusal } from "../../../test/support/backing-up.ts";
-import type { SimClusterOptions, SimNode } from "../src/index.ts";
+import { SeededRandom, type SimClusterOptions, type SimNode } from "../src/index.ts";
 import { settle, splitGroups, untilNewestVersion } from "../src/sim/plain-cluster.ts";
 
 /** These are too short to be compressed, which finding `KEPT` confirms. */
@@ -105,16 +105,18 @@ it("stops at KILL QUERY, and finishes when it is repeated in read-only mode", as
 
 it("reports a disk without space for the rewritten file", async () => {
   const at = await withSecret({ nodes: 1 });
-  await at.sql(DELETE, "FLUSH");
-  const node = at.cluster.node(0);
-  const restartWith = async (diskLowWaterBytes: number) => {
-    node.kill();
-    Object.assign(node.config, { diskLowWaterBytes });
-    await at.cluster.form();
-  };
-  const { diskLowWaterBytes } = node.config;
-  await restartWith(2 ** 50);
+  const random = new SeededRandom(1);
+  for (let time = 0; time < 20; time++) {
+    const text = Buffer.from(Array.from({ length: 15_000 }, () => 256 * random.unit())).toString("base64");
+    await at.sql(`INSERT INTO root.big.d(time, s) VALUES (${time}, '${text}')`);
+  }
+  await at.sql("FLUSH", DELETE, "DELETE FROM root.big.d.s WHERE time = 0", "FLUSH");
+  const { disk } = at.cluster.node(0).machine;
+  const { totalBytes } = disk;
+  disk.totalBytes = disk.usedBytes + 200_000;
+  await at.cluster.run(3000);
   expect(await at.purge()).toMatch(/^PURGE_INCOMPLETE: .*lacks the disk space/);
-  await restartWith(diskLowWaterBytes);
+  disk.totalBytes = totalBytes;
+  await at.cluster.run(3000);
   await at.purgeAndCheck();
 });

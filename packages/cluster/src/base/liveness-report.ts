@@ -10,6 +10,8 @@ export interface LivenessReport {
   /** The longest recent iteration of the event loop. */
   readonly longestTurnMs: number;
   readonly diskLevel: DiskLevel;
+  /** The log has no space even for the entry of a deletion. Release 0.6.0 does not report this. */
+  readonly isLogFull?: true | undefined;
   /** The newest block encoder that the sender supports. The receiver caps it at its own newest. */
   readonly encoderVersion: EncoderVersion;
   /** The newest cluster version that the sender supports, capped in the same way. */

@@ -1,5 +1,5 @@
 import { FOREVER_MS, type GroupNumber, groupName, type Ttl } from "@ringtide/common";
-import { type DeadFile, positionsOf, type ReplicaStorage, type SlowFiles } from "@ringtide/engine";
+import { type DeadFile, positionsOf, type ReplicaStorage, rewriteRoomBytes, type SlowFiles } from "@ringtide/engine";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import { Cleaning } from "./cleaning.ts";
@@ -33,6 +33,8 @@ export interface CompactionPlannerParts extends TaskPorts {
   readonly diskWatch: Pick<DiskWatch, "level" | "freeBytes">;
   /** True while all replicas have plenty of disk space. */
   readonly hasRoom: () => boolean;
+  /** True while the group rejects rows for lack of disk space. */
+  readonly isShortOfSpace: () => boolean;
   /** See `Trash.linkedFiles`. */
   readonly filesInTrash: (storage: ReplicaStorage) => ReadonlySet<number>;
   /** Called when files with expired points have been rewritten. Other files may be due then. */
@@ -41,6 +43,8 @@ export interface CompactionPlannerParts extends TaskPorts {
 
 /** How often the files are searched for deleted points. */
 const GARBAGE_INTERVAL_MS = 60_000;
+/** The same while rows are rejected, when an operator waits for the space. */
+const HURRIED_INTERVAL_MS = 5000;
 /** Dead files are rewritten together, because each round needs a flush. A round rewrites at most about one full file. */
 const DEAD_FILES_AT_ONCE = 64;
 
@@ -55,6 +59,7 @@ export class CompactionPlanner {
   readonly #dead: Record<"expired" | "deleted", readonly DeadFile[]> = { expired: [], deleted: [] };
   /** Until when each file with deleted points is left alone, by index. */
   #postponedUntilMs: ReadonlyMap<number, number> = new Map();
+  #searchedAtMs = 0;
 
   constructor(parts: CompactionPlannerParts) {
     this.#parts = parts;
@@ -87,13 +92,17 @@ export class CompactionPlanner {
   tick(): void {
     if (this.#garbageSearch.isRunning || this.#slowSearch.isRunning) return;
     if (this.#forgetIfGone("expired")) this.#parts.onExpiredGone();
-    if (this.#forgetIfGone("deleted")) this.#garbageSearch.runSoon();
+    const { clock, isShortOfSpace } = this.#parts;
+    const isHurried = clock.monotonicMs() - this.#searchedAtMs >= HURRIED_INTERVAL_MS && isShortOfSpace();
+    if (this.#forgetIfGone("deleted") || isHurried) this.#garbageSearch.runSoon();
     this.#garbageSearch.tick();
     this.#slowSearch.tick();
   }
 
   async #findGarbage(): Promise<void> {
-    this.#dead.deleted = await this.#parts.storage().findGarbage();
+    const { clock, storage, isShortOfSpace } = this.#parts;
+    this.#searchedAtMs = clock.monotonicMs();
+    this.#dead.deleted = await storage().findGarbage(isShortOfSpace());
     this.#postpone(this.#dead.deleted);
   }
 
@@ -169,7 +178,7 @@ export class CompactionPlanner {
   /** Leaves out files that the disk has no room for: they would hold up the compactions that free space. */
   #oneRound(dead: readonly DeadFile[]): readonly DeadFile[] {
     const { diskWatch, policy } = this.#parts;
-    const roomBytes = Math.max(0, diskWatch.freeBytes - policy.diskLowWaterBytes / 2);
+    const roomBytes = rewriteRoomBytes(diskWatch.freeBytes, policy.diskLowWaterBytes);
     const round: DeadFile[] = [];
     let bytes = 0;
     for (const file of dead) {
@@ -190,10 +199,13 @@ export class CompactionPlanner {
     return inputs === undefined ? [] : [{ reason: "tier", inputs }];
   }
 
-  /** Returns the compactions of FULL MERGE. */
+  /** Returns the compactions of FULL MERGE. On a nearly full disk, one that cannot fit would hold up later deletions. */
   all(): readonly PlannedCompaction[] {
-    const limitBytes = this.#limit();
-    const runs = this.#stretches().flatMap((files) => runsOfAll(files, this.#parts.policy, limitBytes));
+    const { diskWatch, policy } = this.#parts;
+    const roomBytes = rewriteRoomBytes(diskWatch.freeBytes, policy.diskLowWaterBytes);
+    const compactionMaxBytes = Math.min(policy.compactionMaxBytes, diskWatch.level > 0 ? roomBytes : Infinity);
+    const limitBytes = Math.min(this.#limit(), compactionMaxBytes);
+    const runs = this.#stretches().flatMap((files) => runsOfAll(files, { ...policy, compactionMaxBytes }, limitBytes));
     return runs.map((inputs) => ({ reason: "full_merge", inputs }));
   }
 

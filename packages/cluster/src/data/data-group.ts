@@ -16,6 +16,7 @@ import {
 import {
   addsRows,
   type CheckedWrite,
+  isDeletion,
   isImport,
   isShared,
   type ReplicaStorage,
@@ -46,7 +47,8 @@ import type { LeaderRules, Leadership } from "../group/leadership.ts";
 import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/log-retention.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import { DiskSpace } from "../health/disk-watch.ts";
+import { DiskSpace, type SpaceUse } from "../health/disk-watch.ts";
+import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
@@ -93,7 +95,8 @@ export interface Replica extends OpenedStorage {
   readonly core: RaftCore;
 }
 
-export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "leaderLog"> {
+export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace"> {
+  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull">;
   readonly shares: GroupShares;
   readonly machine: DataMachine;
   /** The replica's files and records while its storage is closed. */
@@ -126,6 +129,11 @@ export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "
 }
 
 const MAINTENANCE_INTERVAL_MS = 200;
+
+function spaceUseOf(payload: Uint8Array): SpaceUse {
+  if (addsRows(payload)) return "rows";
+  return isDeletion(payload) ? "freeing" : "schema";
+}
 
 /** This node's replica of a data group: its consensus, its storage, and the maintenance of both. */
 export class DataGroup implements GroupReplica {
@@ -173,6 +181,7 @@ export class DataGroup implements GroupReplica {
       ...parts,
       storage: () => this.storage,
       leaderLog: () => this.#writes.ownLog(),
+      isShortOfSpace: () => !this.#diskSpace.acceptsRows,
     });
     this.#feeds = new FeedRanges({
       ...parts,
@@ -287,7 +296,7 @@ export class DataGroup implements GroupReplica {
     // The coordinator may have been offline when the cluster became read-only. The cluster's own writes are exempt,
     // because they finish a deletion that was decided earlier.
     if (request.session !== CLUSTER_SESSION) requireWritable(metaState);
-    this.#requireRoom(sharesEntry || addsRows(request.payload));
+    this.#requireRoom(sharesEntry ? "rows" : spaceUseOf(request.payload));
     if (sharesEntry) return this.#writeShared(request, timeoutMs);
     const { schema } = this.storage;
     const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
@@ -302,7 +311,7 @@ export class DataGroup implements GroupReplica {
     const isRestore = kind === RequestKind.RESTORE;
     this.#requireLeader();
     requireWritable(this.#parts.metaState);
-    this.#requireRoom(isRestore);
+    this.#requireRoom(isRestore ? "rows" : "schema");
     const request = isRestore ? decodeRestore(payload) : (JSON.parse(utf8Text(payload)) as GroupWidening);
     this.#requireSlots(request);
     // A deposed leader may lack the deletion or the series, and would report success.
@@ -354,13 +363,10 @@ export class DataGroup implements GroupReplica {
     }
   }
 
-  /**
-   * Writes that add rows need more free space than disk_low_water_bytes; deletions and schema changes more than
-   * disk_reserve_bytes. A leader without that space tries to hand over its leadership.
-   */
-  #requireRoom(hasRows: boolean): void {
+  /** A leader without the space for a write tries to hand over its leadership. */
+  #requireRoom(use: SpaceUse): void {
     try {
-      this.#diskSpace.require(hasRows ? 1 : 2);
+      this.#diskSpace.require(use);
     } catch (error) {
       if (!this.#parts.leadership.handOver()) throw error;
       throw new RingtideError("NOT_LEADER", `${groupName(this.group)} is being handed to a node with more free disk`, {

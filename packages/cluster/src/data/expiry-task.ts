@@ -42,6 +42,8 @@ interface ExpiryTaskParts extends TaskPorts {
   };
   /** True while there is plenty of disk space. Expired points then stay until sync targets and archives have them. */
   readonly hasRoom: () => boolean;
+  /** True while the group rejects rows for lack of disk space. */
+  readonly isShortOfSpace: () => boolean;
   /**
    * Returns the expiry cutoffs from a meta state that a majority has confirmed, because a deletion cannot be undone.
    * Rejects if there is no confirmation.
@@ -103,9 +105,10 @@ export class ExpiryTask extends PeriodicTask {
     return this.#round(isRegular);
   }
 
-  /** True when disk space is low, and points kept for sync targets or archives may be using some of it. */
+  /** True when rows are rejected, or space is low and points kept for sync targets or archives may be using some. */
   #isHurried(): boolean {
-    return this.#awaitedFeeds().length > 0 && !this.#parts.hasRoom();
+    const { isShortOfSpace, hasRoom } = this.#parts;
+    return isShortOfSpace() || (this.#awaitedFeeds().length > 0 && !hasRoom());
   }
 
   #awaitedFeeds(): readonly AwaitedFeed[] {
@@ -161,24 +164,27 @@ export class ExpiryTask extends PeriodicTask {
 
   /** Chooses what to delete. With `mayLose`, that can be points that an awaited feed lacks, if disk space is low. */
   async #find(expired: readonly Expired[], mayLose: boolean): Promise<ExpiredFiles> {
-    const { storage, hasRoom } = this.#parts;
+    const { storage, hasRoom, isShortOfSpace } = this.#parts;
     const lagging = this.#awaitedFeeds().flatMap(({ feed, path, from }) => {
       const lacked = lackedFrom(storage(), feed);
       if (lacked === undefined) return [];
       const start = BigInt(from ?? MIN_TIME);
       return [{ overlaps: overlapWith(path), from: lacked > start ? lacked : start }];
     });
-    if (lagging.length === 0) return storage().findExpired(expired);
+    if (lagging.length === 0) return storage().findExpired(expired, isShortOfSpace());
     /** Limits each cutoff to the oldest point that a feed of its path is missing, plus `share` of the time after it. */
     const upTo = (share: (time: bigint) => bigint) =>
       expired.map((one) => {
         const oldest = earliest(lagging.filter(({ overlaps }) => overlaps(ttlTopOf(one.path))).map(({ from }) => from));
         return oldest === undefined || one.from <= oldest ? one : { ...one, from: oldest + share(one.from - oldest) };
       });
-    const found = await storage().findExpired(upTo(() => 0n));
+    const found = await storage().findExpired(
+      upTo(() => 0n),
+      isShortOfSpace(),
+    );
     if (found.files.length > 0 || hasRoom() || !mayLose) return found;
     // Earlier deletions may not have freed their space yet.
-    if (storage().pendingCompactions > 0 || (await storage().findGarbage()).length > 0) return found;
+    if (storage().pendingCompactions > 0 || (await storage().findGarbage(isShortOfSpace())).length > 0) return found;
     for (const part of PARTS_OF_LACKED) {
       const some = await storage().findExpired(upTo((time) => time / part));
       if (some.files.length > 0) return some;

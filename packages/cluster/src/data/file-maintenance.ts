@@ -61,6 +61,8 @@ export interface FileMaintenanceParts {
   readonly shares: Pick<GroupShares, "memtableCloseBytes">;
   readonly diskWatch: DiskWatch;
   readonly peers: Pick<Peers, "diskLevelOf">;
+  /** True while the group rejects rows for lack of disk space. */
+  readonly isShortOfSpace: () => boolean;
   readonly metaState: {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;
@@ -145,6 +147,7 @@ export class FileMaintenance {
       storage: parts.storage,
       metaState: parts.metaState,
       hasRoom,
+      isShortOfSpace: parts.isShortOfSpace,
       intervalMs: policy.expiryIntervalMs,
       leaderLog: parts.leaderLog,
       writeTimeoutMs,

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, groupName, RingtideError } from "@ringtide/common";
-import { encodeCompaction, type ReplicaStorage } from "@ringtide/engine";
+import { encodeCompaction, type ReplicaStorage, rewriteRoomBytes } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
 import type { FileMaintenanceParts } from "./file-maintenance.ts";
@@ -27,7 +27,7 @@ export async function rewriteFiles(
     policy,
     logger,
     writeTimeoutMs,
-  }: Omit<FileMaintenanceParts, "storage" | "leaderLog">,
+  }: Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace">,
   storage: ReplicaStorage,
   request: Uint8Array,
 ): Promise<Applied> {
@@ -39,8 +39,10 @@ export async function rewriteFiles(
     const sizeBytes = storage.files().find(({ index }) => index === input)?.sizeBytes;
     if (sizeBytes === undefined) continue;
     // A compaction that waits for disk space would hold up those that free some.
-    const isPeerFull = raft.status().peers.some(({ id, recentActive }) => recentActive && peers.diskLevelOf(id) > 0);
-    if (isPeerFull || diskWatch.freeBytes < sizeBytes + policy.diskLowWaterBytes)
+    const isPeerFuller = raft
+      .status()
+      .peers.some(({ id, recentActive }) => recentActive && peers.diskLevelOf(id) > diskWatch.level);
+    if (isPeerFuller || sizeBytes > rewriteRoomBytes(diskWatch.freeBytes, policy.diskLowWaterBytes))
       throw new RingtideError("DISK_FULL", `${group} lacks the disk space to rewrite a file of ${sizeBytes} bytes`);
     const payload = encodeCompaction({ inputs: [input], encoderVersion: metaState.encoderVersion });
     const { index } = await raft.propose({ kind: EntryKind.COMPACT, session: 0, sequence: 0, payload }, writeTimeoutMs);

@@ -1,9 +1,11 @@
+import { isDeletion } from "@ringtide/engine";
 import { EntryKind, type Message } from "@ringtide/raft";
 
 /**
- * Decides which entries a follower accepts while its disk is nearly full. Election, membership and flush entries are
- * accepted. Commands are accepted up to an allowance, so that writes already in flight can complete. The first rejected
- * command and all entries after it are dropped as if the network had lost them, and the leader resends them.
+ * Decides which entries a follower accepts while its disk is nearly full. Elections, membership changes, flushes and
+ * deletions are accepted. Other commands are accepted up to an allowance, so that writes already in flight can complete.
+ * The first rejected command and all entries after it are dropped as if the network had lost them, and the leader
+ * resends them.
  */
 export class EntryAdmission {
   readonly #graceBytes: () => number;
@@ -25,7 +27,7 @@ export class EntryAdmission {
     const { entries } = message;
     let taken = 0;
     for (const { kind, payload } of entries) {
-      if (kind === EntryKind.PHYSICAL_PLAN) {
+      if (kind === EntryKind.PHYSICAL_PLAN && !isDeletion(payload)) {
         if (this.#leftBytes <= 0) break;
         this.#leftBytes -= payload.length;
       }

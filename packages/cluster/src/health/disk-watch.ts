@@ -11,6 +11,7 @@ import {
   wrapDisk,
   wrapFile,
 } from "@ringtide/common";
+import type { RaftLog } from "@ringtide/raftlog";
 import { isInside } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/liveness-report.ts";
 import type { Peers } from "./peers.ts";
@@ -37,10 +38,15 @@ export const HYSTERESIS = 1.1;
  */
 const FULL_MEMORY_MS = 5000;
 
+/** The log needs this much free space for further entries, or this share of the reserve if that is less. */
+const ENTRY_ROOM = { bytes: 64 * 1024, share: 1 / 16 } as const;
+
+type LogState = Pick<RaftLog, "isDiskFull" | "directory">;
+
 const MESSAGES: Record<DiskLevel, string> = {
   0: "disk space recovered; all writes are accepted",
   1: "disk space is low; inserts are rejected",
-  2: "disk is almost full; all writes are rejected",
+  2: "disk is almost full; only writes that free space are accepted",
 };
 
 /** Monitors the free space of the node's disks. */
@@ -83,6 +89,12 @@ export class DiskWatch {
   /** The level that one directory's free space alone would cause. */
   levelOf(directory: string): DiskLevel {
     return this.#spaces.get(directory)?.level ?? 0;
+  }
+
+  /** True if the log has no space even for the entry of a deletion. */
+  isLogFull(log: LogState): boolean {
+    const neededBytes = Math.min(ENTRY_ROOM.bytes, this.#options.reserveBytes * ENTRY_ROOM.share);
+    return log.isDiskFull || this.freeBytesOf(log.directory) < neededBytes;
   }
 
   /** Calls the listener with the current level and on every change. Returns a function that unsubscribes. */
@@ -191,8 +203,12 @@ interface DiskSpaceParts {
   readonly groupName: string;
   readonly voters: () => readonly NodeId[];
   readonly diskWatch: DiskWatch;
-  readonly peers: Pick<Peers, "diskLevelOf">;
+  readonly log: LogState;
+  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull">;
 }
+
+/** What a write does to the disk: it adds rows, changes schema or settings, or helps to free space. */
+export type SpaceUse = "rows" | "schema" | "freeing";
 
 /** Checks that the leader and a majority of a group have disk space for a write. */
 export class DiskSpace {
@@ -202,23 +218,43 @@ export class DiskSpace {
     this.#parts = parts;
   }
 
-  /** Throws DISK_FULL unless these disks are below `level`. Writes that add rows need 1, all others 2. */
-  require(level: 1 | 2): void {
-    const { self, groupName, diskWatch, peers } = this.#parts;
-    const key = level === 1 ? "disk_low_water_bytes" : "disk_reserve_bytes";
-    if (diskWatch.level >= level) {
+  /** True if the disks have space for rows. */
+  get acceptsRows(): boolean {
+    return !this.#lacksSpace(this.#parts.self, "rows") && this.#fullMajority("rows") === undefined;
+  }
+
+  /** Throws DISK_FULL unless the disks have space for such a write. */
+  require(use: SpaceUse): void {
+    const { self, groupName, diskWatch } = this.#parts;
+    const key = use === "rows" ? "disk_low_water_bytes" : "disk_reserve_bytes";
+    if (this.#lacksSpace(self, use)) {
+      const why = use === "freeing" ? "its log has no space for the entry" : `of ${key}`;
       throw new RingtideError(
         "DISK_FULL",
-        `node ${self} has ${diskWatch.freeBytes} bytes of disk left and rejects this write because of ${key}: free some space, and writes resume automatically`,
+        `node ${self} has ${diskWatch.freeBytes} bytes of disk left and rejects this write because ${why}: free some space, and writes resume automatically`,
       );
     }
-    const voters = this.#parts.voters();
-    const full = voters.filter((voter) => voter !== self && peers.diskLevelOf(voter) >= level);
-    if (voters.length - full.length > voters.length / 2) return;
+    const full = this.#fullMajority(use);
+    if (full === undefined) return;
+    const lack = use === "freeing" ? "no space for an entry in their logs" : `less free space than their ${key}`;
     throw new RingtideError(
       "DISK_FULL",
-      `${groupName}: nodes ${full.join(", ")} have less free space than their ${key}, so no majority can accept the write: free some space there`,
+      `${groupName}: nodes ${full.join(", ")} have ${lack}, so no majority can accept the write: free some space there`,
     );
+  }
+
+  /** Returns the voters that lack space, if the others are no majority. */
+  #fullMajority(use: SpaceUse): readonly NodeId[] | undefined {
+    const voters = this.#parts.voters();
+    const full = voters.filter((voter) => this.#lacksSpace(voter, use));
+    return voters.length - full.length > voters.length / 2 ? undefined : full;
+  }
+
+  #lacksSpace(node: NodeId, use: SpaceUse): boolean {
+    const { self, diskWatch, log, peers } = this.#parts;
+    if (use === "freeing") return node === self ? diskWatch.isLogFull(log) : peers.isLogFull(node);
+    const level = node === self ? diskWatch.level : peers.diskLevelOf(node);
+    return level >= (use === "rows" ? 1 : 2);
   }
 }
 

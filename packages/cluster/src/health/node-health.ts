@@ -11,9 +11,9 @@ const MEMORY_MS = 1000;
 export interface NodeHealthOptions {
   readonly clock: Clock;
   readonly metrics: Metrics;
-  readonly log: Pick<RaftLog, "oldestPendingSyncMs">;
+  readonly log: Pick<RaftLog, "oldestPendingSyncMs" | "isDiskFull" | "directory">;
   readonly syncs: Pick<SyncWatch, "oldestPendingMs" | "medianSyncMs">;
-  readonly diskWatch: Pick<DiskWatch, "level">;
+  readonly diskWatch: Pick<DiskWatch, "level" | "isLogFull">;
   readonly tickMs: number;
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: ClusterVersion;
@@ -65,6 +65,7 @@ export class NodeHealth {
       oldestPendingSyncMs: Math.max(log.oldestPendingSyncMs(), syncs.oldestPendingMs()),
       longestTurnMs: this.#longestTurnMs,
       diskLevel: diskWatch.level,
+      isLogFull: diskWatch.isLogFull(log) || undefined,
       encoderVersion,
       clusterVersion,
       heldVersion: this.#options.heldVersion?.(),

@@ -211,4 +211,8 @@ export class Peers {
   diskLevelOf(peer: NodeId): DiskLevel {
     return this.livenessOf(peer)?.diskLevel ?? 0;
   }
+
+  isLogFull(peer: NodeId): boolean {
+    return this.livenessOf(peer)?.isLogFull === true;
+  }
 }

@@ -58,6 +58,36 @@ export function isOfCopies({ kind }: MetaCommand): boolean {
   return part === "feeds" || part === "sources" || part === "exports";
 }
 
+const FREEING_KINDS: ReadonlySet<MetaCommand["kind"]> = new Set([
+  "alterStorageGroup",
+  "setTtlOfPath",
+  "setTtl",
+  "deleteStorageGroups",
+  "dropDone",
+  "listDeletion",
+  "markUndone",
+  "markShortage",
+  "expireDeletions",
+  "purgeDeletions",
+  // Feeds keep files and expired points.
+  "dropFeed",
+  "endExport",
+  "forgetExport",
+  // Read-only mode refuses deletions, and a restored cluster expires nothing before its first day is noted.
+  "setMode",
+  "noteFirstDay",
+]);
+
+/**
+ * True for the commands that free disk space or that deletions depend on. They may use the reserve of a disk. So may
+ * changes of the plan, which add nodes and move replicas away.
+ */
+export function helpsToFreeSpace(command: MetaCommand): boolean {
+  if (command.kind === "changeUndoably") return helpsToFreeSpace(command.command);
+  if (command.kind === "setPolicy") return command.expected !== "missing";
+  return FREEING_KINDS.has(command.kind) || PART_OF_KIND.get(command.kind) === "plan";
+}
+
 /** A command and the part of the state that executes it. */
 export type PartCommand<Part extends PartName = PartName> = {
   readonly [Name in Part]: { readonly part: Name; readonly command: CommandsByPart[Name] };

@@ -18,7 +18,7 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } f
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskSpace } from "../health/disk-watch.ts";
-import { decodeMetaCommand, type MetaCommand, PARTS } from "./command.ts";
+import { decodeMetaCommand, helpsToFreeSpace, type MetaCommand, PARTS } from "./command.ts";
 import { needsDashboardCharts } from "./dashboards.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
@@ -112,8 +112,8 @@ export class MetaGroup implements GroupReplica {
           this.#requireKnown("dashboardCharts", "does not support bars, XY plots or calendar ranges in dashboards");
         const declared = PARTS[part];
         if ("feature" in declared) this.#requireKnown(declared.feature, declared.refusal);
-        // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
-        if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#diskSpace.require(2);
+        if (this.raft.status().role === "leader")
+          this.#diskSpace.require(helpsToFreeSpace(command) ? "freeing" : "schema");
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
       }
       case RequestKind.FLUSH:

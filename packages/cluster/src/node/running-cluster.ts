@@ -193,6 +193,7 @@ export class RunningCluster implements ClusterApi {
       meta: this.#meta,
       replicas: this.#replicas,
       diskLevelOf: (node) => (node === self ? diskWatch.level : peers.diskLevelOf(node)),
+      isLogFull: (node) => (node === self ? diskWatch.isLogFull(log) : peers.isLogFull(node)),
     });
   }
 

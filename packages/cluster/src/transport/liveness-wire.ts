@@ -4,13 +4,16 @@ import { commonEncoderVersion } from "@ringtide/tsfile";
 import type { LivenessReport } from "../base/liveness-report.ts";
 import { commonClusterVersion } from "../base/version.ts";
 
+/** The disk level in a heartbeat that stands for `isLogFull`. Release 0.6.0 reads it as level 2. */
+const LOG_FULL_LEVEL = 3;
+
 /** Returns the fields of a heartbeat that carry the liveness report. */
 export function livenessToWire(liveness: LivenessReport): Init<BeatBatch> {
   const { links, speed } = liveness;
   return {
     oldestPendingSyncMs: Math.round(liveness.oldestPendingSyncMs),
     longestTurnMs: Math.round(liveness.longestTurnMs),
-    diskLevel: liveness.diskLevel,
+    diskLevel: liveness.isLogFull ? LOG_FULL_LEVEL : liveness.diskLevel,
     encoderVersion: liveness.encoderVersion,
     clusterVersion: liveness.clusterVersion,
     heldVersion: liveness.heldVersion ?? 0,
@@ -43,6 +46,7 @@ export function livenessFromWire(batch: BeatBatch): LivenessReport {
     oldestPendingSyncMs: batch.oldestPendingSyncMs,
     longestTurnMs: batch.longestTurnMs,
     diskLevel: batch.diskLevel >= 2 ? 2 : batch.diskLevel === 1 ? 1 : 0,
+    isLogFull: batch.diskLevel >= LOG_FULL_LEVEL || undefined,
     encoderVersion: commonEncoderVersion(batch.encoderVersion),
     clusterVersion,
     heldVersion: batch.heldVersion === 0 ? undefined : commonClusterVersion(batch.heldVersion),

@@ -4,11 +4,12 @@ import type { TrashCallsParts } from "./trash-calls.ts";
 
 export interface LowSpaceParts extends Pick<TrashCallsParts, "self" | "metaState" | "replicas" | "trash"> {
   readonly diskLevelOf: (node: NodeId) => DiskLevel;
+  readonly isLogFull: (node: NodeId) => boolean;
 }
 
 /** Throws DISK_FULL at once. A write would retry until its deadline, and delay the deletion that frees the space. */
-export function requireMetaRoom({ replicas: { metaVoters }, diskLevelOf }: LowSpaceParts): void {
-  const full = metaVoters.filter((node) => diskLevelOf(node) === 2);
+export function requireMetaRoom({ replicas: { metaVoters }, isLogFull }: LowSpaceParts): void {
+  const full = metaVoters.filter((node) => isLogFull(node));
   if (full.length > 0 && full.length >= metaVoters.length / 2)
     throw new RingtideError("DISK_FULL", `the disk is full on node ${full.join(", ")}`);
 }

@@ -95,7 +95,7 @@ async function leadershipRests(nodes: VirtualNodes): Promise<void> {
   });
 }
 
-it("refuses rows, then all commands, while too many disks fill up; reads, elections and flushes continue", () =>
+it("refuses rows, then all but deletions, then those too, while too many disks fill up; reads, elections and flushes continue", () =>
   simulate(async (nodes) => {
     const free = [ROOM, ROOM, ROOM];
     const [one, two, three] = await startThree(nodes, free);
@@ -113,11 +113,19 @@ it("refuses rows, then all commands, while too many disks fill up; reads, electi
     free.fill(FULL);
     await nodes.until("all disks are full", () => nodes.all.every((node) => diskLevel(node) === 2));
     await leadershipRests(nodes);
-    await expect(remove(two)).rejects.toMatchObject({
+    // Together, these exceed a follower's allowance for writes in flight.
+    for (let i = 0; i < 5; i++) await remove(two);
+    await expect(makeStorageGroup(two, "root.full")).rejects.toMatchObject({
       code: "DISK_FULL",
       message: expect.stringMatching(/disk_reserve_bytes/),
     });
-    await expect(makeStorageGroup(two, "root.full")).rejects.toMatchObject({ code: "DISK_FULL" });
+
+    free.fill(0);
+    await nodes.pass(3000);
+    await expect(remove(two)).rejects.toMatchObject({
+      code: "DISK_FULL",
+      message: expect.stringMatching(/its log has no space/),
+    });
     expect(await read(nodes.clock, three, "strong")).toEqual({ value: "1", served: "leader" });
     nodes.all
       .find((node) => statusOf(node)?.role === "leader")
@@ -153,4 +161,16 @@ it("a leader with free space refuses rows while a majority has none", () =>
     await expect(refused()).rejects.toMatchObject({ code: "DISK_FULL", message: expect.stringMatching(/nodes 2, 3/) });
     await remove(one);
     expect(leads(one)).toContain(GROUP);
+  }));
+
+it("a leader with free space refuses deletions while the logs of a majority are full", () =>
+  simulate(async (nodes) => {
+    const free = [ROOM, ROOM, ROOM];
+    const [one] = await startThree(nodes, free);
+    free.fill(0, 1);
+    await nodes.pass(3000);
+    await expect(remove(one)).rejects.toMatchObject({ message: expect.stringMatching(/nodes 2, 3 have no space/) });
+    free[1] = FULL;
+    await nodes.pass(3000);
+    await remove(one);
   }));

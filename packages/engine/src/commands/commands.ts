@@ -316,6 +316,26 @@ export function addsRows(payload: Uint8Array): boolean {
   );
 }
 
+const DELETION_CODES: ReadonlySet<number | undefined> = new Set([
+  KIND_CODES.deleteSeries,
+  KIND_CODES.deleteData,
+  KIND_CODES.dropStorageGroup,
+  KIND_CODES.expireData,
+  KIND_CODES.deactivateTemplate,
+  KIND_CODES.expireDevices,
+  MARKED_DELETION,
+  FILTERED_DELETION,
+  CHOSEN_DELETION,
+  EMPTYING_DELETION,
+  EMPTIED_DEVICES,
+  DELETION_WITH_TIMES,
+]);
+
+/** True when the payload only removes points or series. Does not validate the payload. */
+export function isDeletion(payload: Uint8Array): boolean {
+  return DELETION_CODES.has(kindCodeOf(payload));
+}
+
 /** True when the payload is an import from another cluster. Does not validate the payload. */
 export function isImport(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === KIND_CODES.import;

@@ -19,7 +19,7 @@ import { Backlog } from "./background.ts";
 import type { CleaningPart, CleaningTurns } from "./cleaning-turns.ts";
 import { COMPACT_FILES, packDeletions } from "./compact-task.ts";
 import { coveredDeletions } from "./covered.ts";
-import { deletedShare, WORTH_REWRITING } from "./dead-files.ts";
+import { deletedShare, rewriteRoomBytes } from "./dead-files.ts";
 import { forgetDeletions, needlessDeletions } from "./garbage.ts";
 import { recordOf, type WritingOptions } from "./write-file.ts";
 
@@ -215,8 +215,10 @@ export class Compactor {
 
   /**
    * Claims disk space. The output is about as large as the inputs, which are removed only afterward. Rewriting a
-   * file that has many deleted points or contains other groups' data frees space in the end, so it may use part of the
-   * reserve. A splitting group may use half of the reserve, because its replicas can then move to other disks.
+   * file that has deleted points or contains other groups' data frees space in the end, so it may use part of the
+   * reserve. Once rows are rejected, so may any compaction after a deletion, because the rewrites that free its space
+   * wait behind it. A splitting group may use half of the reserve, because its replicas can then move to other
+   * disks.
    */
   async #claimRoomFor(inputs: readonly DataFile[], signal: AbortSignal): Promise<boolean> {
     const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns, makeRoom } = this.#options;
@@ -240,16 +242,23 @@ export class Compactor {
     }
     let wantedBytes = sizeBytes + (this.#reserveUsers > 0 ? keepFreeBytes / 2 : keepFreeBytes);
     if (leftBytes() >= wantedBytes) return this.#claim(sizeBytes);
-    if (isSingle && leftBytes() >= keepFreeBytes / 2) {
-      const share = await deletedShare(file, deletions, { pacer: new Pacer(clock), signal });
+    const pacer = new Pacer(clock);
+    if ((isSingle || freeBytes < keepFreeBytes) && (await this.#isAnyDeletedAfter(inputs, pacer))) {
+      const share = isSingle ? await deletedShare(file, deletions, { pacer, signal }) : 0;
       const liveBytes = (1 - share) * sizeBytes;
-      if (share >= WORTH_REWRITING) {
-        wantedBytes = liveBytes + keepFreeBytes / 2;
-        if (leftBytes() >= wantedBytes) return this.#claim(liveBytes);
-      }
+      if (liveBytes <= rewriteRoomBytes(leftBytes(), keepFreeBytes)) return this.#claim(liveBytes);
+      wantedBytes = liveBytes + keepFreeBytes / 2;
     }
     // The claims of other compactions do not count here, because they end soon.
     await makeRoom?.(wantedBytes);
+    return false;
+  }
+
+  async #isAnyDeletedAfter(inputs: readonly DataFile[], pacer: Pacer): Promise<boolean> {
+    for (const { index } of this.#options.deletions.all()) {
+      if (inputs.some(({ record }) => record.index < index)) return true;
+      if (pacer.isDue) await pacer.pace();
+    }
     return false;
   }
 

@@ -18,8 +18,17 @@ const ALL_DEAD = 0.99;
 const HALF_DELETED = 0.5;
 /** While more than this share of the group's bytes is dead, the file with the greatest share is rewritten. */
 const TOLERATED_IN_GROUP = 0.1;
-/** No file with a smaller share is rewritten, so freeing a byte costs at most three. */
-export const WORTH_REWRITING = 0.25;
+/** Normally no file with a smaller share is rewritten, so freeing a byte costs at most three. */
+const WORTH_REWRITING = 0.25;
+/** While rows are rejected for lack of space, every file with this share is rewritten. */
+const WORTH_WHEN_SHORT = 1 / 32;
+/** The part of the free space that a rewrite may always take. The rest is for the log, and for errors of the estimate. */
+const ROOM_SHARE = 3 / 4;
+
+/** The size up to which a compaction that frees space in the end may write, on a disk that should keep `keepFreeBytes`. */
+export function rewriteRoomBytes(freeBytes: number, keepFreeBytes: number): number {
+  return Math.max(freeBytes - keepFreeBytes / 2, freeBytes * ROOM_SHARE);
+}
 
 interface Estimate {
   readonly file: DataFile;
@@ -27,8 +36,10 @@ interface Estimate {
 }
 
 /** Returns the files whose share is at least `enough`, the deadest first, or else the one that the group needs. */
-function choose(estimates: readonly Estimate[], enough: number): readonly Estimate[] {
-  const sorted = estimates.filter(({ share }) => share >= WORTH_REWRITING).sort((a, b) => b.share - a.share);
+function choose(estimates: readonly Estimate[], enough: number, isShortOfSpace: boolean): readonly Estimate[] {
+  const least = isShortOfSpace ? WORTH_WHEN_SHORT : WORTH_REWRITING;
+  const sorted = estimates.filter(({ share }) => share >= least).sort((a, b) => b.share - a.share);
+  if (isShortOfSpace) return sorted;
   const due = sorted.filter(({ share }) => share >= enough);
   if (due.length > 0) return due;
   const groupBytes = estimates.reduce((bytes, { file }) => bytes + file.record.sizeBytes, 0);
@@ -45,6 +56,7 @@ export async function findGarbage(
   files: readonly DataFile[],
   deletions: Deletions,
   search: Search,
+  isShortOfSpace: boolean,
 ): Promise<readonly DeadFile[]> {
   const bounds = await boundsOf(deletions, search);
   const estimates: Estimate[] = [];
@@ -52,7 +64,7 @@ export async function findGarbage(
     const share = affects(bounds, file) ? await deletedShare(file, deletions, search, bounds.index) : 0;
     estimates.push({ file, share });
   }
-  return choose(estimates, HALF_DELETED).map(describe);
+  return choose(estimates, HALF_DELETED, isShortOfSpace).map(describe);
 }
 
 /** Returns the newest log position and the whole time range of all deletions. */
@@ -97,6 +109,7 @@ export async function findExpired(
   files: readonly DataFile[],
   expired: readonly Expired[],
   search: ExpirySearch,
+  isShortOfSpace: boolean,
 ): Promise<ExpiredFiles> {
   const cutoffOf: CutoffOfPath = nearestTtlFinder(expired.map(({ path, from }) => [path, from]));
   const old = files.filter(
@@ -109,7 +122,7 @@ export async function findExpired(
     const estimate = () => deadShare(file, search.deletions, cutoffs, search);
     estimates.push({ file, share: old.includes(file) ? await unlessDamaged(0, estimate) : 0 });
   }
-  const chosen = choose(estimates, ALL_DEAD);
+  const chosen = choose(estimates, ALL_DEAD, isShortOfSpace);
   // An earlier leader may have deleted the points already.
   const undeleted: DataFile[] = [];
   for (const { file, share } of chosen)

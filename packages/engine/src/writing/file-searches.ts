@@ -37,13 +37,13 @@ export class FileSearches {
     });
   }
 
-  findGarbage(): Promise<readonly DeadFile[]> {
-    return this.#run((files, search) => findGarbage(files, this.#options.state.deletions, search));
+  findGarbage(isShortOfSpace = false): Promise<readonly DeadFile[]> {
+    return this.#run((files, search) => findGarbage(files, this.#options.state.deletions, search, isShortOfSpace));
   }
 
-  findExpired(expired: readonly Expired[]): Promise<ExpiredFiles> {
+  findExpired(expired: readonly Expired[], isShortOfSpace = false): Promise<ExpiredFiles> {
     const { schema, deletions } = this.#options.state;
-    return this.#run((files, search) => findExpired(files, expired, { ...search, schema, deletions }));
+    return this.#run((files, search) => findExpired(files, expired, { ...search, schema, deletions }, isShortOfSpace));
   }
 
   findSlowFiles(stretches: readonly (readonly number[])[], maxBytes: number): Promise<readonly SlowFiles[]> {

@@ -64,7 +64,7 @@ function servingGaugesIn(metrics: Metrics) {
     diskFreeBytes: gauge("disk_free_bytes", "Free space on the fullest file system that holds data or the Raft log"),
     diskLevel: gauge(
       "disk_level",
-      "0: enough disk space. 1: inserts are rejected (disk_low_water_bytes). 2: all writes are rejected (disk_reserve_bytes)",
+      "0: enough disk space. 1: inserts are rejected (disk_low_water_bytes). 2: schema changes too (disk_reserve_bytes)",
     ),
     oldestPendingSync: gauge("oldest_pending_sync_seconds", "Age of the oldest pending disk write or sync"),
     logBytes: gauge("raftlog_size_bytes", "Size of the node's Raft log"),

@@ -59,7 +59,7 @@ function shortage(disk: string, level: number, freeBytes: number | null): Pick<P
   const free = freeBytes === null ? "" : `, ${Math.floor(freeBytes / 1_048_576)} MiB free`;
   return level === 1
     ? { problem: "disk-low", text: `${disk} is nearly full: the groups that it leads reject inserts${free}` }
-    : { problem: "disk-full", text: `${disk} is full: the node rejects all writes${free}` };
+    : { problem: "disk-full", text: `${disk} is full: the node accepts only writes that free space${free}` };
 }
 
 function remedyFor({ directory, replicas }: DiskStatus, { node, disks = [], diskMove, settings }: NodeStatus): string {

@@ -15,7 +15,7 @@ const EVENTS: Readonly<Record<string, string>> = {
   "the key-value store was rebuilt": "store rebuilt",
   "switched to a newer encoder, which all members support": "newer encoder used",
   "disk space is low; inserts are rejected": "disk nearly full",
-  "disk is almost full; all writes are rejected": "disk nearly full",
+  "disk is almost full; only writes that free space are accepted": "disk nearly full",
   "flush failed: the disk is full; retrying until space is available": "flush retried on a full disk",
   "replica has caught up and may vote": "damaged log recovered",
 };
