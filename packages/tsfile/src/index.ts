@@ -86,6 +86,7 @@ export type { BlockRef } from "./file/file-reader.ts";
 export { type BlockRequest, FileReader, readBlockParts, readBlocks } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
 export { corrupt, type DevicePlace, hasPacks, type Range } from "./file/format.ts";
+export { readIndex } from "./file/index-reads.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";
 export {
   type BatchRows,
@@ -119,7 +120,14 @@ export {
   takeRows,
 } from "./rows.ts";
 export * from "./series-types.ts";
-export { aggregateRange, computeStatistics, EMPTY_STATISTICS, joinStatistics } from "./statistics.ts";
+export {
+  aggregateRange,
+  computeStatistics,
+  EMPTY_STATISTICS,
+  joinStatistics,
+  lacksTexts,
+  withoutLongTexts,
+} from "./statistics.ts";
 export { sortBatchByTime, tabletBatches, timeOrder } from "./tablet-batches.ts";
 export * from "./times.ts";
 export * from "./types.ts";

@@ -1,7 +1,15 @@
 import { blobText } from "./blobs.ts";
 import { bytesAt, countBits, hasBit, rowsOf, textAt, wordsOf } from "./columns.ts";
 import { doubles, loops, summary } from "./loops.ts";
-import { type Column, type ColumnStatistics, DataType, MAX_BLOCK_ROWS, type TimeVector } from "./types.ts";
+import {
+  type Column,
+  type ColumnStatistics,
+  DataType,
+  MAX_BLOCK_ROWS,
+  MAX_STATISTICS_TEXT_BYTES,
+  type TimeVector,
+  type Value,
+} from "./types.ts";
 
 /** Statistics of all rows. Without times, firstTime and lastTime are 0. */
 export function computeStatistics(column: Column, times: TimeVector | undefined): ColumnStatistics {
@@ -26,6 +34,22 @@ export const EMPTY_STATISTICS: ColumnStatistics = {
   last: undefined,
   ...NO_NUMBERS,
 };
+
+/** True if the first or the last value is a long text that was omitted. */
+export function lacksTexts({ count, first, last }: ColumnStatistics): boolean {
+  return count > 0 && (first === undefined || last === undefined);
+}
+
+/** Omits long texts from statistics that were computed from rows, for a caller that keeps many of them. */
+export function withoutLongTexts(statistics: ColumnStatistics): ColumnStatistics {
+  const { first, last } = statistics;
+  if (!isLongText(first) && !isLongText(last)) return statistics;
+  return { ...statistics, first: isLongText(first) ? undefined : first, last: isLongText(last) ? undefined : last };
+}
+
+function isLongText(value: Value | undefined): boolean {
+  return typeof value === "string" && value.length > MAX_STATISTICS_TEXT_BYTES;
+}
 
 /** The lesser of two values, where −0 is less than 0. Undefined means no value. */
 function lesser<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {

@@ -81,6 +81,7 @@ export interface Point {
 /**
  * Statistics of the present values of one column in a block or file.
  * - `first` and `last` are those by time. `firstTime` and `lastTime` are offsets from the block's base.
+ *   A long text may be omitted (see `lacksTexts`). The point at its time has it.
  * - `sum` is the float64 sum in row order; INT64 values are summed as float64. It is 0 for non-numeric types.
  * - `min` and `max` ignore NaN, and −0 < +0. They are undefined for non-numeric types, and when all values are NaN.
  */
@@ -96,6 +97,9 @@ export interface ColumnStatistics {
   /** Rounding errors of `sum`, collected while spans were joined (see addSums). Not stored. */
   readonly lost?: number;
 }
+
+/** Statistics that are read from a header omit a first or last text of more bytes than this. */
+export const MAX_STATISTICS_TEXT_BYTES = 4096;
 
 /** A BLOCK_MALFORMED error. `problem` says what is wrong and where. */
 export function malformed(problem: string): RingtideError {

@@ -2,7 +2,8 @@ import { assert, concatBytes, crc32c } from "@ringtide/common";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "../encoding/codes.ts";
 import type { Effort } from "../encoding/columns.ts";
 import { Source } from "../encoding/streams.ts";
-import type { Column, ColumnBatch, DataType, TimeVector } from "../types.ts";
+import { type Column, type ColumnBatch, type DataType, malformed, type TimeVector } from "../types.ts";
+import { restoredEntry } from "./abridged-headers.ts";
 import { columnIn, encodeBlock, openHeader, timesIn } from "./block.ts";
 import { BlockHeader, FIXED_BYTES } from "./header.ts";
 
@@ -21,16 +22,23 @@ export function selectColumns(bytes: Uint8Array, columns: readonly number[]): Ui
     assert(c >= 0 && c < header.columnCount, "the column must exist in the block");
     return body.subarray(header.columnStart(c), header.columnStart(c) + header.columnBytes(c));
   });
-  return concatBytes([selectHeader(bytes, header, columns), body.subarray(0, header.timeBytes), ...pieces]);
+  const entries = columns.map((c) => header.entry(c));
+  return assemble(bytes, columns.length, entries, [body.subarray(0, header.timeBytes), ...pieces]);
 }
 
-/** The header of the block with only these columns. `bytes` begin with the header of the original block. */
-function selectHeader(bytes: Uint8Array, header: BlockHeader, columns: readonly number[]): Uint8Array {
-  const out = concatBytes([bytes.subarray(0, FIXED_BYTES), ...columns.map((c) => header.entry(c)), new Uint8Array(4)]);
+/** Builds a block from the pieces of its directory and of its body. `original` begins with a header of the same rows. */
+function assemble(
+  original: Uint8Array,
+  columnCount: number,
+  directory: readonly Uint8Array[],
+  body: readonly Uint8Array[],
+): Uint8Array {
+  const out = concatBytes([original.subarray(0, FIXED_BYTES), ...directory, new Uint8Array(4), ...body]);
+  const end = directory.reduce((at, piece) => at + piece.length, FIXED_BYTES);
   const view = new DataView(out.buffer);
-  view.setUint16(8, columns.length, true);
-  view.setUint32(12, out.length - FIXED_BYTES - 4, true);
-  view.setUint32(out.length - 4, crc32c(out.subarray(0, out.length - 4)), true);
+  view.setUint16(8, columnCount, true);
+  view.setUint32(12, end - FIXED_BYTES, true);
+  view.setUint32(end, crc32c(out.subarray(0, end)), true);
   return out;
 }
 
@@ -118,11 +126,31 @@ export class BlockPart implements BlockRows {
     return new BlockPart(this.#header, this.#headerBytes, this.#columns, pieces);
   }
 
+  /** Restores an abridged header. Throws BLOCK_MALFORMED if the result is not the original. */
   toBytes(): Uint8Array {
-    const isWhole = areAllColumns(this.#columns, this.#header.columnCount);
-    const header = isWhole ? this.#headerBytes : selectHeader(this.#headerBytes, this.#header, this.#columns);
-    return concatBytes([header, ...this.#pieces]);
+    const header = this.#header;
+    const isWhole = areAllColumns(this.#columns, header.columnCount);
+    if (isWhole && header.omittedBytes === 0) return concatBytes([this.#headerBytes, ...this.#pieces]);
+    const directory = this.#columns.map((c, i) => restoredEntry(header, c, () => this.column(i)));
+    const block = assemble(this.#headerBytes, this.#columns.length, directory, this.#pieces);
+    const restoredCrc = block.subarray(header.sizeBytes + header.omittedBytes - 4);
+    if (isWhole && !this.#headerBytes.subarray(-4).every((byte, i) => byte === restoredCrc[i]))
+      throw malformed("its statistics do not match its texts");
+    return block;
   }
+}
+
+/** These columns of a block whose times and columns in `body` have passed their checksums. */
+export function partOfBody(
+  header: BlockHeader,
+  headerBytes: Uint8Array,
+  columns: readonly number[],
+  body: Uint8Array,
+): BlockPart {
+  const pieces = columns.map((c) =>
+    body.subarray(header.columnStart(c), header.columnStart(c) + header.columnBytes(c)),
+  );
+  return new BlockPart(header, headerBytes, columns, [body.subarray(0, header.timeBytes), ...pieces]);
 }
 
 /**
@@ -155,7 +183,7 @@ class BlockBatch implements ColumnBatch {
   }
 
   get bytes(): Uint8Array {
-    return this.#toBytes();
+    return this.#decode(this.#toBytes);
   }
 
   get times(): TimeVector | undefined {

@@ -4,7 +4,7 @@ import { type EncoderVersion, NEWEST_ENCODER_VERSION, Presence } from "../encodi
 import { decodeColumn, decodeTimes, type Effort, encodeColumn, encodeTimes } from "../encoding/columns.ts";
 import { Sink, Source } from "../encoding/streams.ts";
 import { textBytesOf } from "../rows.ts";
-import { computeStatistics } from "../statistics.ts";
+import { computeStatistics, lacksTexts } from "../statistics.ts";
 import {
   type Column,
   type ColumnBatch,
@@ -21,6 +21,7 @@ import {
   type TextVector,
   type TimeVector,
   tooLarge,
+  type Value,
 } from "../types.ts";
 import {
   BLOCK_MAGIC,
@@ -132,8 +133,7 @@ function writeColumn(
   head.view.setUint32(at + 4, body.length - start, true);
   head.view.setUint32(at + 8, crc32c(body.bytes.subarray(start, body.length)), true);
   if (hasBytes(column)) head.i32(presence === Presence.NONE ? 0 : textBytesOf(column.values));
-  if (presence !== Presence.NONE && batch.rows > 0)
-    writeStatistics(head, column.type, presence === Presence.BITS, computeStatistics(column, batch.times));
+  if (presence !== Presence.NONE) writeStatistics(head, column, batch.times, presence === Presence.BITS);
 }
 
 /**
@@ -152,6 +152,8 @@ export interface BlockView extends BlockFacts {
   /** Throws BLOCK_MALFORMED if the block has no times. */
   times(): TimeVector;
   column(column: number): Column;
+  /** The first value, from the header. Undefined when there is none. */
+  first(column: number): Value | undefined;
   batch(): ColumnBatch;
 }
 
@@ -184,6 +186,10 @@ class OpenBlock extends HeaderFacts implements BlockView {
 
   get hasTimes(): boolean {
     return this.header.hasTimes;
+  }
+
+  first(column: number): Value | undefined {
+    return this.header.first(column);
   }
 
   times(): TimeVector {
@@ -284,11 +290,12 @@ function checkTimes(times: TimeVector, block: BlockView): void {
 function checkColumn(block: OpenBlock, i: number, times: TimeVector): void {
   const column = block.column(i, intoScratch);
   if (column.type === DataType.TEXT) checkTexts(column.values, i);
-  const expected = computeStatistics(column, times);
   scratch.length = 0;
-  if (expected.count > 0) writeStatistics(scratch, column.type, column.present !== undefined, expected);
+  writeStatistics(scratch, column, times, column.present !== undefined);
   if (block.header.hasStatistics(i, scratch)) return;
+  const expected = computeStatistics(column, times);
   const claimed = block.statistics(i);
+  if (lacksTexts(claimed)) throw malformed(`statistics of column ${i} do not match its texts`);
   for (const field of FIELDS)
     if (!Object.is(claimed[field], expected[field]))
       throw malformed(`${field} of column ${i} is ${expected[field]}, but its statistics say ${claimed[field]}`);

@@ -15,7 +15,7 @@ import {
   malformed,
   type Value,
 } from "../types.ts";
-import { type BlockSpan, readFirst, readStatistics, statisticsBytes } from "./stored-statistics.ts";
+import { type BlockSpan, omittedTextBytes, readFirst, readStatistics, statisticsBytes } from "./stored-statistics.ts";
 
 /** The metadata in a block's header. It is available without the body, for blocks in memory and in files alike. */
 export interface BlockFacts {
@@ -37,8 +37,6 @@ export interface BlockFacts {
   /** The number of rows that have a value. */
   count(column: number): number;
   statistics(column: number): ColumnStatistics;
-  /** The first value. Undefined when there is none. */
-  first(column: number): Value | undefined;
   /** Size of one encoded column. */
   columnBytes(column: number): number;
   /** The memory that one column takes when decoded. */
@@ -71,7 +69,7 @@ export class HeaderFacts implements BlockFacts {
     return this.header.columnCount;
   }
   get sizeBytes(): number {
-    return this.header.sizeBytes + this.header.bodyBytes;
+    return this.header.sizeBytes + this.header.omittedBytes + this.header.bodyBytes;
   }
   get decodedBytes(): number {
     return this.header.decodedBytes;
@@ -87,9 +85,6 @@ export class HeaderFacts implements BlockFacts {
   }
   statistics(column: number): ColumnStatistics {
     return this.header.statistics(column);
-  }
-  first(column: number): Value | undefined {
-    return this.header.first(column);
   }
   columnBytes(column: number): number {
     return this.header.columnBytes(column);
@@ -153,13 +148,18 @@ export class BlockHeader implements BlockSpan {
   readonly bodyBytes: number;
   /** The memory that the whole block takes when decoded. */
   readonly decodedBytes: number;
+  /** The size of the texts that an abridged header omits. `sizeBytes` does not include them. */
+  omittedBytes = 0;
   readonly #view: DataView;
   /** Position of each column's directory entry, from the start of the block. */
   readonly #entries: number[] = [];
   /** Position of each column, from the start of the body. */
   readonly #columns: number[] = [];
 
-  /** `bytes` may be longer than the header. Pass false for `crc` if these bytes have passed a checksum already. */
+  /**
+   * `bytes` may be longer than the header. Pass false for `crc` if these bytes have passed a checksum already. Only then
+   * may the header be abridged.
+   */
   constructor(bytes: Uint8Array, crc: boolean) {
     if (bytes.length < FIXED_BYTES + 4) throw malformed(`${bytes.length} bytes are too few for a header`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -188,6 +188,7 @@ export class BlockHeader implements BlockSpan {
     this.#checkSpan();
     this.decodedBytes = this.#readDirectory(directoryEnd);
     this.bodyBytes = this.#columns[this.columnCount] as number;
+    if (crc && this.omittedBytes > 0) throw malformed("statistics end past the directory");
   }
 
   #checkSpan(): void {
@@ -219,6 +220,7 @@ export class BlockHeader implements BlockSpan {
       at = this.#statisticsAt(i);
       if (this.presence(i) !== Presence.NONE && this.rows > 0)
         at += statisticsBytes(this.#view, at, end, this.type(i), this.#isPartial(i));
+      this.omittedBytes += this.omittedBytesOf(i);
     }
     if (at !== end) throw malformed("its directory has trailing bytes");
     this.#columns.push(body);
@@ -312,6 +314,11 @@ export class BlockHeader implements BlockSpan {
   first(i: number): Value | undefined {
     if (this.presence(i) === Presence.NONE || this.rows === 0) return undefined;
     return readFirst(this.#view, this.#statisticsAt(i), this.type(i), this.#isPartial(i));
+  }
+  /** The part of `omittedBytes` that belongs to column `i`. */
+  omittedBytesOf(i: number): number {
+    if (!isBytesType(this.type(i)) || this.presence(i) === Presence.NONE || this.rows === 0) return 0;
+    return omittedTextBytes(this.#view, this.#statisticsAt(i), this.#isPartial(i));
   }
   /** Position of the directory entry of column `i`, from the start of the block. */
   entryStart(i: number): number {

@@ -1,8 +1,20 @@
-import { utf8Bytes } from "@ringtide/common";
-import { blobBytes, blobText } from "../blobs.ts";
-import { widthOf } from "../columns.ts";
+import { blobText } from "../blobs.ts";
+import { bytesAt, countBits, hasBit, widthOf } from "../columns.ts";
 import type { Sink } from "../encoding/streams.ts";
-import { type BytesType, type ColumnStatistics, DataType, isBytesType, malformed, type Value } from "../types.ts";
+import { computeStatistics } from "../statistics.ts";
+import {
+  type BytesType,
+  type Column,
+  type ColumnStatistics,
+  DataType,
+  hasBytes,
+  isBytesType,
+  MAX_STATISTICS_TEXT_BYTES,
+  malformed,
+  type TextVector,
+  type TimeVector,
+  type Value,
+} from "../types.ts";
 
 /*
  * Statistics in a block's directory:
@@ -16,23 +28,22 @@ import { type BytesType, type ColumnStatistics, DataType, isBytesType, malformed
  * Every NaN is written with the same bits.
  */
 
-const PARTIAL_BYTES = 20;
-const VALUE_BYTES: readonly number[] = [2, 24, 40, 24, 40];
+export const PARTIAL_BYTES = 20;
+export const VALUE_BYTES: readonly number[] = [2, 24, 40, 24, 40];
+/** An abridged header adds this to the length of a text whose bytes it omits. */
+export const IS_OMITTED = 2 ** 31;
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Writes the statistics of a column with at least one value. `isPartial` means that some rows have no value. */
-export function writeStatistics(sink: Sink, type: DataType, isPartial: boolean, statistics: ColumnStatistics): void {
-  if (isPartial) {
-    const at = sink.reserve(PARTIAL_BYTES);
-    sink.view.setUint32(at, statistics.count, true);
-    sink.view.setFloat64(at + 4, statistics.firstTime, true);
-    sink.view.setFloat64(at + 12, statistics.lastTime, true);
-  }
-  if (isBytesType(type)) {
-    writeText(sink, type, statistics.first as string);
-    writeText(sink, type, statistics.last as string);
+/** Writes the statistics of a column. `isPartial` means that some rows have no value. Writes nothing if none has one. */
+export function writeStatistics(sink: Sink, column: Column, times: TimeVector | undefined, isPartial: boolean): void {
+  if (hasBytes(column)) {
+    writeTextStatistics(sink, column.values, column.present, times, isPartial);
     return;
   }
+  const { type } = column;
+  const statistics = computeStatistics(column, times);
+  if (statistics.count === 0) return;
+  if (isPartial) writePartial(sink, statistics.count, statistics.firstTime, statistics.lastTime);
   const at = sink.reserve(VALUE_BYTES[type] as number);
   if (type === DataType.BOOLEAN) {
     sink.bytes[at] = statistics.first === true ? 1 : 0;
@@ -66,10 +77,33 @@ function writeNan(view: DataView, at: number, type: DataType): void {
   }
 }
 
-function writeText(sink: Sink, type: BytesType, text: string): void {
-  const bytes = type === DataType.TEXT ? utf8Bytes(text) : (blobBytes(text) as Uint8Array);
-  sink.i32(bytes.length);
-  sink.raw(bytes);
+function writePartial(sink: Sink, count: number, firstTime: number, lastTime: number): void {
+  const at = sink.reserve(PARTIAL_BYTES);
+  sink.view.setUint32(at, count, true);
+  sink.view.setFloat64(at + 4, firstTime, true);
+  sink.view.setFloat64(at + 12, lastTime, true);
+}
+
+/** Copies the bytes of the texts. Strings of them could leave megabytes of garbage for each block. */
+function writeTextStatistics(
+  sink: Sink,
+  values: TextVector,
+  present: Uint8Array | undefined,
+  times: TimeVector | undefined,
+  isPartial: boolean,
+): void {
+  const rows = values.offsets.length - 1;
+  const count = present === undefined ? rows : countBits(present, 0, rows);
+  if (count === 0) return;
+  let first = 0;
+  let last = rows - 1;
+  while (!hasBit(present, first)) first++;
+  while (!hasBit(present, last)) last--;
+  if (isPartial) writePartial(sink, count, times?.offsets[first] ?? 0, times?.offsets[last] ?? 0);
+  for (const text of [bytesAt(values, first), bytesAt(values, last)]) {
+    sink.i32(text.length);
+    sink.raw(text);
+  }
 }
 
 /** Returns the size in bytes of the statistics at `at`. Throws BLOCK_MALFORMED if they extend past `end`. */
@@ -78,10 +112,24 @@ export function statisticsBytes(view: DataView, at: number, end: number, type: D
   if (isBytesType(type))
     for (let i = 0; i < 2; i++) {
       if (at + length + 4 > end) throw malformed("statistics end past the directory");
-      length += 4 + view.getUint32(at + length, true);
+      length = textEnd(view, at + length) - at;
     }
   if (at + length > end) throw malformed("statistics end past the directory");
   return length;
+}
+
+/** The position after the text whose length is at `at`. */
+function textEnd(view: DataView, at: number): number {
+  const length = view.getUint32(at, true);
+  return at + 4 + (length < IS_OMITTED ? length : 0);
+}
+
+/** The size of the texts that an abridged header omits from the statistics of a TEXT or BLOB column. */
+export function omittedTextBytes(view: DataView, start: number, isPartial: boolean): number {
+  const at = isPartial ? start + PARTIAL_BYTES : start;
+  const first = view.getUint32(at, true);
+  const last = view.getUint32(textEnd(view, at), true);
+  return Math.max(0, first - IS_OMITTED) + Math.max(0, last - IS_OMITTED);
 }
 
 /** The row count and time range of a block. They also apply to a column that has a value in every row. */
@@ -91,7 +139,7 @@ export interface BlockSpan {
   readonly lastTime: number;
 }
 
-/** Reads what writeStatistics wrote. */
+/** Reads what writeStatistics wrote, without long texts. */
 export function readStatistics(
   view: DataView,
   start: number,
@@ -109,10 +157,8 @@ export function readStatistics(
     return { count, firstTime, lastTime, first, last: view.getUint8(at + 1) === 1, ...none };
   }
   if (isBytesType(type)) {
-    const firstBytes = view.getUint32(at, true);
-    const lastBytes = view.getUint32(at + 4 + firstBytes, true);
-    const first = readText(view, type, at + 4, firstBytes);
-    return { count, firstTime, lastTime, first, last: readText(view, type, at + 8 + firstBytes, lastBytes), ...none };
+    const first = readShortText(view, type, at);
+    return { count, firstTime, lastTime, first, last: readShortText(view, type, textEnd(view, at)), ...none };
   }
   const width = widthOf(type);
   const first = readNumber(view, at, type);
@@ -131,21 +177,20 @@ export function readStatistics(
   };
 }
 
-/** Reads only the first value of what writeStatistics wrote. */
+/** Reads only the first value of what writeStatistics wrote, however long. Not for an abridged header. */
 export function readFirst(view: DataView, start: number, type: DataType, isPartial: boolean): Value {
   const at = isPartial ? start + PARTIAL_BYTES : start;
   if (type === DataType.BOOLEAN) return view.getUint8(at) === 1;
-  if (isBytesType(type)) return readText(view, type, at + 4, view.getUint32(at, true));
+  if (isBytesType(type)) return readText(view, type, at);
   return readNumber(view, at, type);
 }
 
-/** Reads only the last value of what writeStatistics wrote. */
+/** Like `readFirst`, for the last value. */
 export function readLast(view: DataView, start: number, type: DataType, isPartial: boolean): Value {
   const at = isPartial ? start + PARTIAL_BYTES : start;
   if (type === DataType.BOOLEAN) return view.getUint8(at + 1) === 1;
   if (!isBytesType(type)) return readNumber(view, at + widthOf(type), type);
-  const lengthAt = at + 4 + view.getUint32(at, true);
-  return readText(view, type, lengthAt + 4, view.getUint32(lengthAt, true));
+  return readText(view, type, textEnd(view, at));
 }
 
 function readNumber(view: DataView, at: number, type: DataType): number | bigint {
@@ -155,8 +200,15 @@ function readNumber(view: DataView, at: number, type: DataType): number | bigint
   return view.getFloat64(at, true);
 }
 
-function readText(view: DataView, type: BytesType, at: number, length: number): string {
-  const bytes = new Uint8Array(view.buffer, view.byteOffset + at, length);
+function readShortText(view: DataView, type: BytesType, at: number): string | undefined {
+  return view.getUint32(at, true) > MAX_STATISTICS_TEXT_BYTES ? undefined : readText(view, type, at);
+}
+
+/** `at` is the position of the text's length. */
+function readText(view: DataView, type: BytesType, at: number): string {
+  const length = view.getUint32(at, true);
+  if (length >= IS_OMITTED) throw malformed("statistics end past the directory");
+  const bytes = new Uint8Array(view.buffer, view.byteOffset + at + 4, length);
   if (type === DataType.BLOB) return blobText(bytes);
   try {
     return textDecoder.decode(bytes);

@@ -13,6 +13,7 @@ import {
   DataType,
   isBytesType,
   MAX_BLOCK_ROWS,
+  MAX_STATISTICS_TEXT_BYTES,
   malformed,
   type TimeVector,
   type Value,
@@ -38,6 +39,8 @@ export class BlockCursor {
   lastTime = 0;
   /** The position of the block's body in its file. */
   bodyOffset = 0;
+  /** False if the statistics of all columns include their texts. Not for an abridged header. */
+  mayLackTexts = false;
 
   #view: DataView = new DataView(NO_BYTES.buffer);
   #bodies = new Source(NO_BYTES);
@@ -125,6 +128,7 @@ export class BlockCursor {
     const view = this.#view;
     let at = start;
     let body = timeBytes;
+    this.mayLackTexts = false;
     for (let i = 0; i < this.#columnCount; i++) {
       if (at + ENTRY_BYTES > end) throw malformed(`its directory ends before column ${i}`);
       const type = view.getUint8(at);
@@ -134,8 +138,10 @@ export class BlockCursor {
       this.#starts[i] = body;
       body += view.getUint32(at + 4, true);
       at += isBytesType(type) ? ENTRY_BYTES + 4 : ENTRY_BYTES;
-      if (presence !== Presence.NONE && this.rows > 0)
-        at += statisticsBytes(view, at, end, type, presence === Presence.BITS);
+      if (presence === Presence.NONE || this.rows === 0) continue;
+      const length = statisticsBytes(view, at, end, type, presence === Presence.BITS);
+      if (length > MAX_STATISTICS_TEXT_BYTES) this.mayLackTexts = true;
+      at += length;
     }
     this.#starts[this.#columnCount] = body;
     return body;
@@ -190,7 +196,7 @@ export class BlockCursor {
     return this.#isPartial(column) ? this.#view.getFloat64(this.#statisticsAt(column) + 12, true) : this.lastTime;
   }
 
-  /** The last value of a column that has values. */
+  /** The last value of a column that has values. Not for an abridged header. */
   lastValueOf(column: number): Value {
     return readLast(this.#view, this.#statisticsAt(column), this.#type(column), this.#isPartial(column));
   }

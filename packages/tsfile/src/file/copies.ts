@@ -1,6 +1,7 @@
 import { crc32c, type Disk, type DiskFile, hasCode } from "@ringtide/common";
 import { readAt } from "./checked-reads.ts";
 import type { Range } from "./format.ts";
+import { readIndex } from "./index-reads.ts";
 
 /** If a large range cannot be read, it is retried in parts of this size, because a disk loses single sectors. */
 const SECTOR_BYTES = 4096;
@@ -45,6 +46,15 @@ export class Copies {
     return undefined;
   }
 
+  /** Like `proven`, for a part of the index. See `readIndex`. */
+  async provenIndex(range: Range): Promise<Uint8Array | undefined> {
+    for (const { path, file } of this.#copies) {
+      const index = await readIndex(file, path, range).catch(ignoreDamage);
+      if (index !== undefined) return index;
+    }
+    return undefined;
+  }
+
   /**
    * Verifies a range of `body`, which was read at `bodyOffset`, and repairs it from another copy if it is damaged.
    * Returns false if no copy has it intact.
@@ -75,11 +85,11 @@ export class Copies {
 }
 
 /** Returns undefined if the copy is too short or the disk cannot read the range. */
-async function read({ path, file }: Copy, start: number, length: number): Promise<Uint8Array | undefined> {
-  try {
-    return await readAt(file, path, start, length);
-  } catch (error) {
-    if (!hasCode(error, "DISK_CORRUPT")) throw error;
-    return undefined;
-  }
+function read({ path, file }: Copy, start: number, length: number): Promise<Uint8Array | undefined> {
+  return readAt(file, path, start, length).catch(ignoreDamage);
+}
+
+function ignoreDamage(error: unknown): undefined {
+  if (!hasCode(error, "DISK_CORRUPT")) throw error;
+  return undefined;
 }

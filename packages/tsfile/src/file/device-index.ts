@@ -28,7 +28,7 @@ const HEADER_BYTES = 800;
 const HEADER_COLUMN_BYTES = 24;
 
 /**
- * The index of one device in one file, kept as the file's bytes. Tables of times and positions let a read find its
+ * The index of one device in one file, kept as the bytes from `readIndex`. Tables of times and positions let a read find its
  * blocks and their statistics in place, so it takes little more memory than on disk. Blocks are numbered from 0.
  */
 export class DeviceIndex {

@@ -7,7 +7,7 @@ import {
   type DiskFile,
   type SharedFile,
 } from "@ringtide/common";
-import { BlockPart } from "../block/block-batch.ts";
+import { BlockPart, partOfBody } from "../block/block-batch.ts";
 import { type BlockFacts, BlockHeader, HeaderFacts } from "../block/header.ts";
 import { malformed } from "../types.ts";
 import { check, readAt, readInto, readRanges } from "./checked-reads.ts";
@@ -23,6 +23,7 @@ import {
   readTrailer,
   TRAILER_BYTES,
 } from "./format.ts";
+import { INDEX_STEP_BYTES, readIndex } from "./index-reads.ts";
 import { isPackEntry, Pack, PackRows } from "./pack.ts";
 
 /** A block in a file, as the file's index describes it. The block's body has not been read yet. */
@@ -30,8 +31,6 @@ export interface BlockRef extends BlockFacts {
   readonly deviceId: number;
   /** The series of each column, by id. */
   readonly seriesIds: Uint32Array;
-  /** Size of the block's part of the index. It includes the first and last texts. */
-  readonly indexBytes: number;
   /** Position of the block's body in the file. */
   readonly bodyOffset: number;
 }
@@ -39,7 +38,7 @@ export interface BlockRef extends BlockFacts {
 export class FileBlock extends HeaderFacts implements BlockRef {
   readonly deviceId: number;
   readonly seriesIds: Uint32Array;
-  /** The block's header and directory. */
+  /** The block's header and directory. It may be abridged. */
   readonly headerBytes: Uint8Array;
   readonly bodyOffset: number;
 
@@ -55,10 +54,6 @@ export class FileBlock extends HeaderFacts implements BlockRef {
     this.seriesIds = seriesIds;
     this.headerBytes = headerBytes;
     this.bodyOffset = bodyOffset;
-  }
-
-  get indexBytes(): number {
-    return this.headerBytes.length;
   }
 }
 
@@ -92,9 +87,6 @@ function readEntry(reader: ByteReader, bytes: Uint8Array, deviceId: number, bloc
     bodyOffset += header.bodyBytes;
   }
 }
-
-/** Size of a read of the index in `indexesInOrder`. */
-const INDEX_STEP_BYTES = 256 * 1024;
 
 /** Size of a read of several blocks in `readsInOrder`. */
 const RUN_BYTES = 256 * 1024;
@@ -252,26 +244,21 @@ export class FileReader {
     return new PackRows(pack, await readAt(this.#file, this.path, pack.bodyOffset, pack.header.bodyBytes), this.path);
   }
 
-  /** Reads and verifies the index of a device. `range` comes from `indexOf`. */
-  async readIndex({ start, length, crc }: Range): Promise<Uint8Array> {
-    const bytes = await readAt(this.#file, this.path, start, length);
-    this.#check(bytes, crc, start);
-    return bytes;
+  /** See `readIndex`. `range` comes from `indexOf`. */
+  readIndex(range: Range): Promise<Uint8Array> {
+    return readIndex(this.#file, this.path, range);
   }
 
   /** Like `readIndex`, for callers that request devices in file order. */
   indexesInOrder(): (range: Range) => Promise<Uint8Array> {
     let from = 0;
     let step: Uint8Array = new Uint8Array(0);
-    return async ({ start, length, crc }) => {
+    return async (range) => {
+      const { start, length, crc } = range;
+      if (length > INDEX_STEP_BYTES) return this.readIndex(range);
       if (start < from || start + length > from + step.length) {
         from = start;
-        step = await readAt(
-          this.#file,
-          this.path,
-          start,
-          Math.min(Math.max(length, INDEX_STEP_BYTES), this.sizeBytes - start),
-        );
+        step = await readAt(this.#file, this.path, start, Math.min(INDEX_STEP_BYTES, this.sizeBytes - start));
       }
       const bytes = step.subarray(start - from, start - from + length);
       this.#check(bytes, crc, start);
@@ -280,11 +267,8 @@ export class FileReader {
   }
 
   /** The bytes of a block, as they were added. Checks all checksums. */
-  async read(ref: BlockRef): Promise<Uint8Array> {
-    const { header, bodyOffset } = asFileBlock(ref);
-    const block = new Uint8Array(header.sizeBytes + header.bodyBytes);
-    await readInto(this.#file, this.path, bodyOffset, block.subarray(header.sizeBytes));
-    return this.#withHeader(ref, block);
+  read(ref: BlockRef): Promise<Uint8Array> {
+    return readBlock(this.#file, this.path, asFileBlock(ref));
   }
 
   /**
@@ -302,22 +286,9 @@ export class FileReader {
         const block = new Uint8Array(header.sizeBytes + header.bodyBytes);
         const from = bodyOffset - run.start;
         block.set(bytes.subarray(from, from + header.bodyBytes), header.sizeBytes);
-        return this.#withHeader(ref, block);
+        return withHeader(this.path, asFileBlock(ref), block);
       }),
     );
-  }
-
-  /** Adds the header to a buffer that already holds the block's body, and verifies the body. */
-  #withHeader(ref: BlockRef, block: Uint8Array): Uint8Array {
-    const { header, headerBytes, bodyOffset } = asFileBlock(ref);
-    block.set(headerBytes);
-    const body = block.subarray(header.sizeBytes);
-    this.#check(body.subarray(0, header.timeBytes), header.timeCrc, bodyOffset);
-    for (let c = 0; c < header.columnCount; c++) {
-      const start = header.columnStart(c);
-      this.#check(body.subarray(start, start + header.columnBytes(c)), header.columnCrc(c), bodyOffset + start);
-    }
-    return block;
   }
 
   /**
@@ -327,7 +298,7 @@ export class FileReader {
   async readColumns(ref: BlockRef, columns: readonly number[]): Promise<Uint8Array> {
     const [take] = await this.readMany([{ ref, columns }]);
     assert(take !== undefined, "each request must have a result");
-    return take().toBytes();
+    return bytesOfPart(take(), this.path, ref.bodyOffset);
   }
 
   /** See `readBlockParts`. */
@@ -341,6 +312,39 @@ export class FileReader {
 
   async close(): Promise<void> {
     await this.#file.close();
+  }
+}
+
+/** A header, which may be abridged, and the position of its body in a file. */
+export type PlacedHeader = Pick<FileBlock, "header" | "headerBytes" | "bodyOffset">;
+
+/** Reads and verifies a body, and returns the original bytes of its block. */
+export async function readBlock(file: SharedFile, path: string, placed: PlacedHeader): Promise<Uint8Array> {
+  const { header, bodyOffset } = placed;
+  const block = new Uint8Array(header.sizeBytes + header.bodyBytes);
+  await readInto(file, path, bodyOffset, block.subarray(header.sizeBytes));
+  return withHeader(path, placed, block);
+}
+
+/** Adds the header to a buffer that already holds the block's body, and verifies the body. */
+function withHeader(path: string, { header, headerBytes, bodyOffset }: PlacedHeader, block: Uint8Array): Uint8Array {
+  block.set(headerBytes);
+  const body = block.subarray(header.sizeBytes);
+  check(path, body.subarray(0, header.timeBytes), header.timeCrc, bodyOffset);
+  for (let c = 0; c < header.columnCount; c++) {
+    const start = header.columnStart(c);
+    check(path, body.subarray(start, start + header.columnBytes(c)), header.columnCrc(c), bodyOffset + start);
+  }
+  if (header.omittedBytes === 0) return block;
+  const all = Array.from({ length: header.columnCount }, (_, c) => c);
+  return bytesOfPart(partOfBody(header, headerBytes, all, body), path, bodyOffset);
+}
+
+function bytesOfPart(part: BlockPart, path: string, bodyOffset: number): Uint8Array {
+  try {
+    return part.toBytes();
+  } catch (error) {
+    throw corrupt(path, bodyOffset, asRingtideError(error).message, error);
   }
 }
 

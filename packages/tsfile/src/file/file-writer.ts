@@ -1,7 +1,9 @@
 import { assert, ByteWriter, crc32c, type Disk, type DiskFile } from "@ringtide/common";
+import { abridgedHeader, isLongHeader } from "../block/abridged-headers.ts";
 import { BlockHeader } from "../block/header.ts";
 import type { DataType } from "../types.ts";
 import { createDigest, type Digest } from "./digest.ts";
+import { type PlacedHeader, readBlock } from "./file-reader.ts";
 import {
   type DevicePlace,
   type DirectoryEntry,
@@ -14,6 +16,8 @@ import {
 import type { EncodedPack } from "./pack-builder.ts";
 
 const PIECE_BYTES = 512 * 1024;
+/** Long headers are kept whole up to this total. Further ones are abridged, and restored from the file at its end. */
+const MAX_LONG_HEADER_BYTES = 2 * 1024 * 1024;
 
 export interface FinishedFile extends FileContent {
   readonly name: string;
@@ -34,17 +38,22 @@ export class FileWriter {
   readonly #digest: Digest;
   readonly #pause: (bytes: number) => Promise<void>;
   readonly #piece = new Uint8Array(PIECE_BYTES);
-  /** The index is kept in parts of whole devices, so that it is never copied or checksummed in one long step. */
-  readonly #indexParts: Uint8Array[] = [];
+  /** The index is kept in parts, so that it is never copied or checksummed in one long step. */
+  readonly #indexParts: (Uint8Array | PlacedHeader)[] = [];
+  /** Their size in the file. */
   #indexPartsBytes = 0;
+  #longHeaderBytes = 0;
   /** The last part of the index. */
   #index = new ByteWriter(64 * 1024);
+  /** Where the entries of the current device or pack begin in the index, and the CRC of what `#indexParts` has of them. */
+  #entriesStart = 0;
+  #entriesCrc = 0;
   #pieceLength = 0;
   /** The number of bytes written to the disk. The current piece comes after them. */
   #written = 0;
   readonly #entries: DirectoryEntry[] = [];
-  /** The device that was added last, with its position in `#index`. It has no entry yet. */
-  #device: Pick<DirectoryEntry, "id" | "slot" | "start"> | undefined;
+  /** The device that was added last. It has no entry in the directory yet. */
+  #device: DevicePlace | undefined;
   /** The last device with blocks of its own. */
   #before: DevicePlace | undefined;
   #points = 0;
@@ -107,7 +116,7 @@ export class FileWriter {
     assert(blocks.length > 0, "a device must have blocks");
     if (isNext) {
       this.#endDevice();
-      this.#device = { id: deviceId, slot, start: this.#index.length };
+      this.#device = { id: deviceId, slot };
       this.#before = this.#device;
     }
     this.#index.u53(this.#position).u32(blocks.length).u32(seriesIds.length);
@@ -119,6 +128,8 @@ export class FileWriter {
       checkTypes(header, types);
       if (last !== undefined) assert(startOf(header) > endOf(last), "a device's blocks must be in time order");
       this.#addHeader(header, block);
+      for (let c = 0; c < header.columnCount; c++) this.#points += header.count(c);
+      this.#include(startOf(header), endOf(header));
       await this.#write(block.subarray(header.sizeBytes));
       last = header;
     }
@@ -128,18 +139,40 @@ export class FileWriter {
   async addPack({ members, base, table, values, firstTime, lastTime }: EncodedPack): Promise<void> {
     this.#endDevice();
     const header = new BlockHeader(values, true);
-    const start = this.#index.length;
-    this.#index.u53(this.#position).u32(0).i64(base).bytes(table).raw(values.subarray(0, header.sizeBytes));
-    this.#endEntries(start, members);
+    this.#index.u53(this.#position).u32(0).i64(base).bytes(table);
+    this.#addHeader(header, values);
+    this.#endEntries(members);
     for (let c = 1; c < header.columnCount; c++) this.#points += header.count(c);
     this.#include(base + BigInt(firstTime), base + BigInt(lastTime));
     await this.#write(values.subarray(header.sizeBytes));
   }
 
+  /** The block's body must be written next. */
   #addHeader(header: BlockHeader, block: Uint8Array): void {
-    this.#index.raw(block.subarray(0, header.sizeBytes));
-    for (let c = 0; c < header.columnCount; c++) this.#points += header.count(c);
-    this.#include(startOf(header), endOf(header));
+    const bytes = block.subarray(0, header.sizeBytes);
+    const isLong = isLongHeader(bytes.length, header.columnCount);
+    if (isLong) this.#longHeaderBytes += bytes.length;
+    if (!isLong || this.#longHeaderBytes <= MAX_LONG_HEADER_BYTES) {
+      this.#index.raw(bytes);
+      return;
+    }
+    this.#entriesCrc = crc32c(bytes, this.#crcOfEntries());
+    this.#endIndexPart();
+    const headerBytes = abridgedHeader(bytes);
+    this.#indexParts.push({ header: new BlockHeader(headerBytes, false), headerBytes, bodyOffset: this.#position });
+    this.#indexPartsBytes += bytes.length;
+  }
+
+  /** The CRC of the entries of the current device or pack, up to the end of the index. */
+  #crcOfEntries(): number {
+    const from = Math.max(0, this.#entriesStart - this.#indexPartsBytes);
+    return crc32c(this.#index.view().subarray(from), this.#entriesCrc);
+  }
+
+  #endIndexPart(nextCapacityBytes?: number): void {
+    this.#indexParts.push(this.#index.finish());
+    this.#indexPartsBytes += this.#index.length;
+    this.#index = new ByteWriter(nextCapacityBytes);
   }
 
   #include(start: bigint, end: bigint): void {
@@ -172,19 +205,27 @@ export class FileWriter {
 
   #endDevice(): void {
     if (this.#device === undefined) return;
-    this.#endEntries(this.#device.start, [this.#device]);
+    this.#endEntries([this.#device]);
     this.#device = undefined;
   }
 
-  /** Lists the devices in the directory, with the index from `from` to its end. */
-  #endEntries(from: number, devices: readonly DevicePlace[]): void {
-    const bytes = this.#index.view().subarray(from);
-    const [start, length, crc] = [this.#indexPartsBytes + from, bytes.length, crc32c(bytes)];
-    for (const { id, slot } of devices) this.#entries.push({ id, slot, start, length, crc });
-    if (this.#index.length < PIECE_BYTES) return;
-    this.#indexParts.push(this.#index.finish());
-    this.#indexPartsBytes += this.#index.length;
-    this.#index = new ByteWriter(2 * PIECE_BYTES);
+  /** Lists the devices in the directory, with the index from `#entriesStart` to its end. */
+  #endEntries(devices: readonly DevicePlace[]): void {
+    const start = this.#entriesStart;
+    const end = this.#indexPartsBytes + this.#index.length;
+    const crc = this.#crcOfEntries();
+    for (const { id, slot } of devices) this.#entries.push({ id, slot, start, length: end - start, crc });
+    this.#entriesStart = end;
+    this.#entriesCrc = 0;
+    if (this.#index.length >= PIECE_BYTES) this.#endIndexPart(2 * PIECE_BYTES);
+  }
+
+  /** Throws DISK_CORRUPT if the disk does not return the body as it was written. */
+  async #restoreHeader(placed: PlacedHeader): Promise<Uint8Array> {
+    const { header, bodyOffset } = placed;
+    if (bodyOffset + header.bodyBytes > this.#written) await this.#writePiece();
+    const block = await readBlock(this.#file, `${this.#directory}/${this.#name}.tmp`, placed);
+    return block.subarray(0, header.sizeBytes + header.omittedBytes);
   }
 
   /** Writes index, directory and trailer and makes the file durable. Then renames it to its final name, durably. */
@@ -192,7 +233,8 @@ export class FileWriter {
     this.#endDevice();
     const directory = writeDirectory(this.#position, this.#entries);
     const content = { points: this.#points, minTime: this.#minTime ?? 0n, maxTime: this.#maxTime ?? -1n };
-    for (const part of [...this.#indexParts, this.#index.view()]) await this.#write(part);
+    for (const part of [...this.#indexParts, this.#index.view()])
+      await this.#write("header" in part ? await this.#restoreHeader(part) : part);
     const start = this.#position;
     await this.#write(directory);
     await this.#write(writeTrailer({ start, length: directory.length, crc: crc32c(directory) }, content));

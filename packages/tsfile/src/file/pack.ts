@@ -1,4 +1,5 @@
 import { asRingtideError, ByteReader, crc32c } from "@ringtide/common";
+import { abridgedHeader } from "../block/abridged-headers.ts";
 import { columnIn, openHeader } from "../block/block.ts";
 import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
@@ -66,7 +67,7 @@ export class Pack {
   /** The position of the index entry in the file. It identifies the pack. */
   readonly start: number;
   readonly bodyOffset: number;
-  /** The header of the values. Its column 0 has the times, and its statistics are of all members together. */
+  /** The abridged header of the values. Its column 0 has the times, and its statistics are of all members together. */
   readonly header: BlockHeader;
   /** Approximate memory. */
   readonly sizeBytes: number;
@@ -87,7 +88,7 @@ export class Pack {
     reader.u32();
     this.base = reader.i64();
     const table = openHeader(reader.bytes());
-    const headerBytes = Uint8Array.from(reader.raw(reader.remaining));
+    const headerBytes = abridgedHeader(reader.raw(reader.remaining));
     const header = new BlockHeader(headerBytes, false);
     this.header = header;
     this.members = table.rows;

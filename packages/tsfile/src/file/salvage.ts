@@ -1,5 +1,5 @@
 import { type ComputeTask, readInSteps, syncOften, type TaskPorts } from "@ringtide/common";
-import { selectColumns } from "../block/block-batch.ts";
+import { partOfBody } from "../block/block-batch.ts";
 import { Copies } from "./copies.ts";
 import { type FileBlock, readBlocks } from "./file-reader.ts";
 import { FileWriter, type FinishedFile } from "./file-writer.ts";
@@ -86,7 +86,7 @@ function indexParts(indexOffset: number, entries: readonly DirectoryEntry[]): re
 }
 
 async function addPart(made: SalvagedFile, copies: Copies, { range, devices }: IndexPart): Promise<void> {
-  const index = await copies.proven(range);
+  const index = await copies.provenIndex(range);
   const device = devices[0] as DevicePlace;
   if (index !== undefined && isPackEntry(index)) {
     const pack = unlessCorrupt(() => Pack.read(index, "", range.start));
@@ -112,7 +112,7 @@ async function metaOf(copies: Copies, parts: readonly IndexPart[], otherwise: Fi
     if (meta !== undefined) return meta;
   }
   for (const { range } of parts) {
-    const index = await copies.proven(range);
+    const index = await copies.provenIndex(range);
     if (index !== undefined && isPackEntry(index)) return { ...otherwise, encoderVersion: PACK_ENCODER_VERSION };
   }
   return otherwise;
@@ -195,10 +195,7 @@ class SalvagedFile {
   }
 
   async #write(place: DevicePlace, block: FileBlock, columns: readonly number[], body: Uint8Array): Promise<void> {
-    const bytes = new Uint8Array(block.headerBytes.length + body.length);
-    bytes.set(block.headerBytes);
-    bytes.set(body, block.headerBytes.length);
-    const part = columns.length === block.columnCount ? bytes : selectColumns(bytes, columns);
+    const part = partOfBody(block.header, block.headerBytes, columns, body).toBytes();
     const run = this.#run;
     // The blocks of one index entry share the same `seriesIds` array.
     if (run?.block.seriesIds === block.seriesIds && run.columns.join() === columns.join() && run.bytes < RUN_BYTES) {

@@ -133,7 +133,7 @@ async function provenEntries(
   const prove = async (indexOffset: number, entry: DirectoryEntry) => {
     const range = { ...entry, start: indexOffset + entry.start };
     if (range.start < HEADER_BYTES || range.start + range.length > start) return [];
-    const index = await copies.proven(range);
+    const index = await copies.provenIndex(range);
     if (index === undefined) return [];
     const entries = unlessCorrupt(() =>
       isPackEntry(index) ? membersOf(index, entry, owners, slots) : [deviceOf(index, entry, owners)],
