@@ -42,7 +42,7 @@ export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
 /**
  * A piece of one series in time order, merged and without deleted points. `statistics` stands in for all points in
  * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed to
- * a span that contains these times.
+ * a span that contains these times. It omits long texts.
  */
 export type SeriesPiece =
   | { readonly kind: "points"; readonly batch: ColumnBatch }

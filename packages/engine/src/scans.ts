@@ -46,6 +46,8 @@ export interface StatisticsUse {
   readonly isOneWindow: boolean;
   /** Allows statistics and separate series only where the first series has a point in every row. */
   readonly countsRows?: boolean;
+  /** Returns false if `first` and `last` are not used, so that long texts need not be read. Called after `takesSeries`. */
+  needsValues?(): boolean;
 }
 
 export interface ScanRequest extends DevicesRequest {
@@ -81,7 +83,8 @@ export interface ScanBatch extends ColumnBatch {
 
 /**
  * Statistics that replace consecutive points of a series, at least one. They may arrive before or after the rows and other
- * statistics, whatever their times, which are offsets from `base`.
+ * statistics, whatever their times, which are offsets from `base`. A long first or last text is omitted if another entry has an
+ * earlier or later point in the same windows, or if the request does not need values.
  */
 export interface StatisticsEntry {
   readonly device: number;

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Disk } from "@ringtide/common";
-import { DataType } from "@ringtide/tsfile";
+import { DataType, MAX_STATISTICS_TEXT_BYTES } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { lastOfDevice, scanDevice, statisticsOfDevice } from "../../../test/support/device-reads.ts";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
@@ -129,7 +129,7 @@ describe("the index cache", () => {
 
   it("counts the texts of a summary", async () => {
     // The index has the text four times. The summary has it twice more, counted at two bytes a character.
-    const text = "x".repeat(10_000);
+    const text = "x".repeat(MAX_STATISTICS_TEXT_BYTES);
     const { host, readsOf } = await startCounting({ cacheBytes: 6 * text.length });
     for (const from of [0, 20])
       insert(host, block(DEVICE, range(from, 20).map(BigInt), ["s", DataType.TEXT, new Array(20).fill(text)]));

@@ -400,6 +400,12 @@ export class DataFile implements SourcePlace {
     return this.#use((reader) => reader.readInto(offset, into));
   }
 
+  /** See `FileReader.indexesInOrder`. It bypasses the cache. */
+  indexesInOrder(): (range: Range) => Promise<Uint8Array> {
+    const read = this.#readable.indexesInOrder();
+    return (range) => this.#use(() => read(range));
+  }
+
   /** Like `readInto`, but through the cache. */
   async readCached(offset: number, into: Uint8Array): Promise<void> {
     const known = this.#isDamaged ? undefined : this.#ranges.get(offset);

@@ -51,6 +51,8 @@ export interface MemtableCopy {
 const BLOCK_OVERHEAD_BYTES = 1536;
 /** Approximate memory of a device's list of blocks. */
 const LIST_BYTES = 256;
+/** Only texts make a row this heavy. */
+const LONG_ROW_WEIGHT = 128 * 1024;
 const NO_BLOCKS: readonly BlockSource[] = [];
 
 /**
@@ -64,6 +66,8 @@ export class Memtable {
   readonly #blocks = new Map<number, BlockSource[]>();
   readonly #encoderVersion: EncoderVersion;
   #blockBytes = 0;
+  /** The weight of the rows with long texts, which is about twice their size. */
+  #longRowsWeight = 0;
   #minTime: bigint | undefined;
 
   /** With `copy`, the memtable can only be written to a file. */
@@ -94,9 +98,12 @@ export class Memtable {
     return { memory: memory.buffer, encoderVersion: this.#encoderVersion, buffers, blocks };
   }
 
-  /** True if most of its memory holds rows that are not encoded yet. */
+  /**
+   * True if most of its memory holds rows that are not encoded yet. Long texts do not count: encoding only copies them,
+   * and their blocks take up to three times their memory.
+   */
   get isMostlyRows(): boolean {
-    return this.#buffers.sizeBytes > this.#blockBytes;
+    return this.#buffers.sizeBytes > this.#blockBytes + this.#longRowsWeight;
   }
 
   /** The memory of the memtable. It decides when the leader flushes, and never where a block ends. */
@@ -134,6 +141,7 @@ export class Memtable {
       // A deletion applies to the buffered rows, but not to this one. It leaves them alone, as it may cover all devices.
       if (device.deletedAt > buffers.indexOf(buffer) || !buffers.accepts(buffer, row)) this.#sealRows(buffer);
       buffers.add(buffer, index, row);
+      if (row.weight > LONG_ROW_WEIGHT) this.#longRowsWeight += row.weight;
       if (buffers.isFull(buffer)) this.#sealRows(buffer);
     }
     if (batch.rows > 0) this.#noteTime(batch.timeRange.from);

@@ -12,6 +12,7 @@ import {
   presenceBytes,
   statisticsAs,
   type TimeVector,
+  withoutLongTexts,
 } from "@ringtide/tsfile";
 import { CachedStatistics } from "../sources/cached-statistics.ts";
 import { DeletedRows, type Source, type Wanted } from "../sources/source.ts";
@@ -64,7 +65,7 @@ export class BlockSummary {
   /** Adds late points, in time order. `blockRows` has the block's times, and may be omitted if they are regular. */
   addLate({ batch, from, to }: LatePoints, blockRows?: ColumnBatch): void {
     const times = timesOf(batch);
-    this.#late = joinStatistics(this.#late, aggregateRange(columnAt(batch, 0), times, from, to));
+    this.#late = joinStatistics(this.#late, withoutLongTexts(aggregateRange(columnAt(batch, 0), times, from, to)));
     if (blockRows === undefined) this.#findInRegular(times.offsets, from, to);
     else this.#findIn(timesOf(blockRows).offsets, times.offsets, from, to);
     if (this.sharesTimes) this.#own = undefined;
@@ -98,7 +99,7 @@ export class BlockSummary {
       while ((times.offsets[row] as number) < time) row++;
       clearBit(present, row);
     }
-    this.#own = statisticsAs(computeStatistics({ ...column, present }, times), this.#series.type);
+    this.#own = statisticsAs(withoutLongTexts(computeStatistics({ ...column, present }, times)), this.#series.type);
     if (!this.sharesTimes) this.#remainder?.put([this.#own]);
   }
 

@@ -21,6 +21,7 @@ import {
   type ReadLimits,
   summariesIn,
 } from "./eras.ts";
+import { OmittedTexts } from "./omitted-texts.ts";
 
 /** See `gapsOf`. */
 const PART_ROWS = 256;
@@ -49,19 +50,27 @@ export async function* scanOneDevice(
     const usesSummaries = statistics === undefined ? needsBlock !== undefined : statistics.isOneWindow;
     const sources = (usesSummaries ? summariesIn : blocksIn)(indexes, read.range).concat(inMemory);
     let rowsLeft = (statistics === undefined ? request.maxRows : undefined) ?? Number.POSITIVE_INFINITY;
+    const omitted = statistics && new OmittedTexts(read, statistics);
     for (const era of erasOf(sources, read.device.wanted, read.range, descending)) {
       if (needsDevice?.(device.at) === false) return;
       const planning = statistics === undefined ? planRows(read, era) : planStatistics(read, era, statistics);
-      const { entries, segments } = planning instanceof Promise ? await planning : planning;
+      const plan = planning instanceof Promise ? await planning : planning;
+      const entries = omitted?.holdBack(plan.entries) ?? plan.entries;
       for (let at = 0; at < entries.length; at += BATCH_STATISTICS)
         yield { kind: "statistics", entries: entries.slice(at, at + BATCH_STATISTICS) };
-      for (const segment of segments)
+      for (const segment of plan.segments)
         for await (const output of readSegment(read, segment)) {
-          yield output;
-          if (output.kind === "rows") rowsLeft -= output.rows;
+          if (output.kind === "rows") {
+            yield output;
+            rowsLeft -= output.rows;
+          } else {
+            const complete = omitted?.holdBack(output.entries) ?? output.entries;
+            if (complete.length > 0) yield { kind: "statistics", entries: complete };
+          }
           if (rowsLeft <= 0 || needsDevice?.(device.at) === false) return;
         }
     }
+    if (omitted?.isEmpty === false) yield* omitted.complete();
   }
 }
 

@@ -7,6 +7,7 @@ import {
   EMPTY_STATISTICS,
   lowerBound,
   mergeBatches,
+  withoutLongTexts,
 } from "@ringtide/tsfile";
 import type { StatisticsEntry, StatisticsUse } from "../scans.ts";
 import { CachedStatistics } from "../sources/cached-statistics.ts";
@@ -144,7 +145,7 @@ async function addWithLateRows(
   for (const series of positions) {
     const stored = statisticsOfWanted(block, wanted[series] as Wanted, series) as ColumnStatistics;
     const added = late.rows === 0 ? EMPTY_STATISTICS : aggregateRange(columnAt(late, series), late.times, 0, late.rows);
-    const statistics = mergeStatistics(stored, added);
+    const statistics = mergeStatistics(stored, withoutLongTexts(added));
     if (statistics.count > 0) entries.push({ device: at, series, base: cluster.base, statistics });
   }
   return [];
@@ -198,7 +199,7 @@ async function readStatistics(
 ): Promise<readonly ColumnStatistics[]> {
   const found = read.device.wanted.map(() => EMPTY_STATISTICS);
   const merge = (series: number, statistics: ColumnStatistics): void => {
-    found[series] = mergeStatistics(found[series] as ColumnStatistics, statistics);
+    found[series] = mergeStatistics(found[series] as ColumnStatistics, withoutLongTexts(statistics));
   };
   const { entries, segments } = await planWindow(read, cluster, positions, use, false);
   for (const { series, statistics } of entries) merge(series, statistics);

@@ -202,8 +202,8 @@ async function lastRead(
 }
 
 /**
- * Finds the last point by statistics alone. Undefined when they are not enough, for example because of a deletion.
- * Begins with the newest version, so an older one counts only if it has a later time.
+ * Finds the last point by statistics alone. Undefined when they are not enough, because of a deletion or a long
+ * text. Begins with the newest version, so an older one counts only if it has a later time.
  */
 function lastKnown(
   all: readonly Source[],
@@ -257,7 +257,7 @@ async function lastOfSource(
 ): Promise<Point | undefined> {
   const isTouched = isDeletedFrom(source, series.id, deletions);
   let statistics = isTouched ? undefined : source.statistics(columnOfSeries(source, series.id, 0));
-  if (statistics === undefined) {
+  if (statistics === undefined || (statistics.count > 0 && statistics.last === undefined)) {
     const batch = await loadWanted(source, [series], deletions);
     statistics = computeStatistics(batch.columns[0] as Column, batch.times);
   }

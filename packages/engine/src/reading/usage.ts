@@ -1,5 +1,5 @@
-import { type Clock, crc32c, hasCode, Pacer } from "@ringtide/common";
-import { BlockCursor, corrupt, countBits, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
+import { type Clock, hasCode, Pacer } from "@ringtide/common";
+import { BlockCursor, countBits, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
 import type { Memtable } from "../memory/memtable.ts";
@@ -27,7 +27,7 @@ interface UsageParts {
   readonly signal: AbortSignal;
 }
 
-const INDEX_STEP_BYTES = 256 * 1024;
+const NO_BYTES = new Uint8Array(0);
 /** The size of a device's entry in a file's directory. */
 const DIRECTORY_ENTRY_BYTES = 20;
 /** Reading the clock costs more than counting a device, so loops over devices do it once per this many. */
@@ -166,29 +166,20 @@ export class Usage {
     const locator = await file.locate();
     const usage = new Map<Tally, { points: number; bytes: number }>();
     const cursor = new BlockCursor();
-    let index = new Uint8Array(0);
-    let from = 0;
+    const readIndex = file.indexesInOrder();
     let pack: Pack | undefined;
     for (const { id } of locator.devices()) {
       if (pacer.isDue) await pacer.pace();
       const tally = this.#ofDevice.get(id);
       if (tally === undefined) continue;
-      const { start, length, crc } = locator.indexOf(id) as Range;
+      const range = locator.indexOf(id) as Range;
+      const { start, length } = range;
       const share = usage.get(tally) ?? { points: 0, bytes: 0 };
       usage.set(tally, share);
       if (pack?.start !== start) pack = file.cachedPack(start);
-      if (pack === undefined && (start < from || start + length > from + index.length)) {
-        this.#parts.signal.throwIfAborted();
-        from = start;
-        index = new Uint8Array(Math.min(Math.max(length, INDEX_STEP_BYTES), file.record.sizeBytes - start));
-        await file.readInto(from, index);
-        cursor.useIndex(index);
-      }
-      if (pack === undefined) {
-        const entry = index.subarray(start - from, start - from + length);
-        if (crc32c(entry) !== crc) throw corrupt(file.path, start, `checksum mismatch in ${length} bytes`);
-        if (isPackEntry(entry)) pack = file.packOf(entry, start);
-      }
+      this.#parts.signal.throwIfAborted();
+      const index = pack === undefined ? await readIndex(range) : NO_BYTES;
+      if (pack === undefined && isPackEntry(index)) pack = file.packOf(index, start);
       if (pack !== undefined) {
         const member = file.memberIn(pack, id);
         share.points += await pointsOfMember(file, pack, member);
@@ -196,7 +187,8 @@ export class Usage {
         continue;
       }
       share.bytes += DIRECTORY_ENTRY_BYTES + length;
-      for (cursor.open(start - from, length, file.path); cursor.next(); ) {
+      cursor.useIndex(index);
+      for (cursor.open(0, index.length, file.path); cursor.next(); ) {
         share.points += cursor.points;
         share.bytes += cursor.bodyBytes;
       }

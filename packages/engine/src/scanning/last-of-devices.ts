@@ -14,6 +14,7 @@ import {
 } from "@ringtide/tsfile";
 import type { ScannedSeries } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
+import { textBytes } from "../files/file-blocks.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { PackLasts } from "../sources/pack-lasts.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../sources/source.ts";
@@ -25,6 +26,8 @@ import { LastRows } from "./last-rows.ts";
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
 const RUN_INDEX_BYTES = 1024 * 1024;
+/** A run holds this much text. Further devices are skipped, and then reported one at a time. */
+const RUN_TEXT_BYTES = 8 * 1024 * 1024;
 /** A device with a larger index in one file is skipped, because `LastValues` caches its result. */
 const MAX_INDEX_BYTES = 32 * 1024;
 
@@ -36,6 +39,8 @@ class Points {
   readonly versions: Int32Array;
   /** The log position of each point's source, which decides whether a deletion affects it. */
   readonly positions: Float64Array;
+  /** The memory of the texts among the values. */
+  textBytes = 0;
 
   constructor(series: number, from: bigint) {
     this.times = new Array(series).fill(from);
@@ -77,6 +82,12 @@ class Search {
   set(series: number, time: bigint, value: Value, version: number, position: number): void {
     const at = this.#start + series;
     const points = this.#points;
+    if (typeof value === "string") {
+      const bytes = points.textBytes + textBytes(value) - textBytes(points.values[at]);
+      this.isSkipped ||= bytes > RUN_TEXT_BYTES;
+      if (this.isSkipped) return;
+      points.textBytes = bytes;
+    }
     points.times[at] = time;
     points.values[at] = value;
     points.versions[at] = version;
@@ -201,10 +212,12 @@ function searchMemory(search: Search, firstVersion: number): void {
 }
 
 function searchSource(search: Search, series: number, source: Source, column: number, version: number): void {
-  const { lastTime, last } = source.statistics(column) ?? statisticsOfRows(source, column);
+  const { count, lastTime, last } = source.statistics(column) ?? statisticsOfRows(source, column);
   const time = source.base + BigInt(lastTime);
-  if (last !== undefined && search.isLater(series, time, version))
-    search.set(series, time, last, version, source.index);
+  if (count === 0 || !search.isLater(series, time, version)) return;
+  // Statistics omit a long text.
+  if (last === undefined) search.isSkipped = true;
+  else search.set(series, time, last, version, source.index);
 }
 
 function statisticsOfRows(source: Source, column: number): ColumnStatistics {

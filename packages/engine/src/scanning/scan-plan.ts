@@ -1,6 +1,13 @@
 /* Decides from the file indexes how each device of a scan is read. */
 
-import { type BlockCursor, clampedOffset, EMPTY_STATISTICS, type Pack, statisticsAs } from "@ringtide/tsfile";
+import {
+  type BlockCursor,
+  clampedOffset,
+  EMPTY_STATISTICS,
+  lacksTexts,
+  type Pack,
+  statisticsAs,
+} from "@ringtide/tsfile";
 import type { ScannedSeries, ScanRequest } from "../scans.ts";
 import { columnOfSeries, deletionsOver, type Source } from "../sources/source.ts";
 import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
@@ -256,6 +263,7 @@ export class ScanPlan {
     };
     if (needsBlock?.(at, statisticsOf) === false) return "skip";
     if (statistics === undefined || firstTime < this.#range.from || lastTime > this.#range.to) return "decode";
+    if (cursor.mayLackTexts && series.some((_, i) => lacksTexts(statisticsOf(i)))) return "decode";
     if (!statistics.isOneWindow && !statistics.takesSpan(base, firstTime, lastTime)) return "decode";
     if (!series.every((_, i) => statistics.takesSeries(at, i))) return "decode";
     if (statistics.countsRows === true && statisticsOf(0).count < cursor.rows) return "decode";

@@ -45,6 +45,8 @@ export function clustersOf<T extends Spanning>(items: readonly T[]): T[][] {
 
 /** The maximum number of values to read ahead. */
 const MAX_VALUES = 262_144;
+/** Texts may be long, so their decoded size is limited too. That many numbers never reach it. */
+const MAX_AHEAD_BYTES = 5 * 1024 * 1024;
 /** The number of blocks in the first read. Later reads grow, because a long scan is likely to continue. */
 const FIRST_BLOCKS = 2;
 const GROWTH = 4;
@@ -88,10 +90,13 @@ export class ReadAhead {
     // Without a wanted series, only the times are read.
     const width = Math.max(1, this.#wanted.length);
     let values = source.rows * width;
+    let bytes = 0;
     for (let i = queue.length - 1; i >= 0 && found.length + 1 < this.#blocks; i--) {
       const next = (queue[i] as { readonly source: Source }).source;
       values += next.rows * width;
       if (next.place !== source.place || values > MAX_VALUES) break;
+      bytes += decodedBytesOf(next, this.#wanted);
+      if (bytes > MAX_AHEAD_BYTES) break;
       found.push(next);
     }
     this.#blocks *= GROWTH;

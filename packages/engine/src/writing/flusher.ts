@@ -255,7 +255,7 @@ export class Flusher {
     logger.debug("flush finished", { index, points, sizeBytes, tookMs: Math.round(tookMs) });
   }
 
-  /** Rewrites the file if it is damaged when first opened, since the memtable still has all the data. */
+  /** Rewrites the file if it is damaged when first read, since the memtable still has all the data. */
   async #makeFile(index: number, { memtable, encoderVersion, keepsIntegers }: Captured, signal: AbortSignal) {
     const { logger, files, blockRows, deletions } = this.#options;
     const input = { memtable, deletions, index, blockRows, encoderVersion, keepsIntegers };
@@ -266,8 +266,8 @@ export class Flusher {
       const parts = await this.#encodeOnThread(input);
       // A retry starts afresh: the rows that arrived while the disk was full must not delay it further.
       const write = () => this.#writeFile(input, parts, this.#room.isFull ? this.#pace(signal) : pace);
-      const record = await this.#room.repeat(write, signal);
       try {
+        const record = await this.#room.repeat(write, signal);
         return { record, file: record && (await files.openWritten(record)) };
       } catch (error) {
         if (!hasCode(error, "DISK_CORRUPT") || attempt === WRITE_ATTEMPTS) throw error;

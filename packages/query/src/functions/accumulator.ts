@@ -35,6 +35,8 @@ export interface Accumulator {
   readonly cellBytes: number;
   /** Set if `updateFromStatistics` with the result of `aggregateRange` is equivalent to reading each value. */
   readonly scansFor?: "sum" | "extreme";
+  /** True if it keeps the values of single points. Of statistics, it then needs `first` or `last`. */
+  readonly keepsValues?: boolean;
   /** Grows the capacity. New cells are empty. */
   resize(cells: number): void;
   /**

@@ -69,6 +69,11 @@ export class Accumulators {
     return !this.#combinesColumns && own.every((accumulator) => accumulator.updateFromStatistics !== undefined);
   }
 
+  /** True if a call needs the first or the last value of statistics. */
+  get keepsValues(): boolean {
+    return this.#all.some(({ keepsValues }) => keepsValues === true);
+  }
+
   /** Grows the capacity to exactly this many cells, which copies the state. New cells are empty. */
   resize(cells: number): void {
     for (const accumulator of this.#all) accumulator.resize(cells);

@@ -13,7 +13,12 @@ const ACTIVE = 1;
 const UNKNOWN = 2;
 /** Reading this many rows of a device costs about as much as starting another scan. */
 const RESTART_ROWS = 1024;
-export const ANY_STATISTICS: StatisticsUse = { takesSeries: () => true, takesSpan: () => true, isOneWindow: true };
+export const ANY_STATISTICS: StatisticsUse = {
+  takesSeries: () => true,
+  takesSpan: () => true,
+  isOneWindow: true,
+  needsValues: () => false,
+};
 
 /** Series of one device. There is at least one. */
 type DeviceSeries = readonly Series[];

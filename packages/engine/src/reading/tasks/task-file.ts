@@ -1,7 +1,6 @@
-import { asRingtideError, crc32c, RingtideError, type SharedFile } from "@ringtide/common";
+import { asRingtideError, RingtideError, type SharedFile } from "@ringtide/common";
 import {
   type ColumnBatch,
-  corrupt,
   DeviceIndex,
   isPackEntry,
   Pack,
@@ -10,6 +9,7 @@ import {
   type Range,
   readAt,
   readBlockParts,
+  readIndex,
   readInto,
 } from "@ringtide/tsfile";
 import { type FileBlocks, type FileSource, memberBlocks, OwnBlocks } from "../../files/file-blocks.ts";
@@ -85,8 +85,7 @@ export class TaskFile implements ScannedFile, SourcePlace {
     const { path, record } = this;
     let pack = this.cachedPack(range.start);
     if (pack === undefined) {
-      const bytes = await readAt(this.#file, path, range.start, range.length);
-      if (crc32c(bytes) !== range.crc) throw corrupt(path, range.start, `checksum mismatch in ${range.length} bytes`);
+      const bytes = await readIndex(this.#file, path, range);
       if (!isPackEntry(bytes)) return this.ownBlocks(deviceId, bytes, range.start);
       pack = this.packOf(bytes, range.start);
     }

@@ -62,6 +62,7 @@ export class CellBuffer {
       takesSeries: (device, series) =>
         this.aggregationOf(shapes[device] as AggregatedShape).accumulators.takesStatistics(series),
       takesSpan: (base, first, last) => isOneWindow || isUndivided(this.grid, base, first, last),
+      needsValues: () => this.aggregations.values().some(({ accumulators }) => accumulators.keepsValues),
     };
     // Aligned devices are one partition, which is always needed.
     if (shapes[0]?.aligned !== undefined) return { statistics };
