@@ -68,7 +68,7 @@ export { NO_RENAMING } from "./grammar/refused.ts";
 export { KEYWORDS } from "./grammar/tokens.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
-export { needsQuotedNames, parse } from "./parse.ts";
+export { needsQuotedNames, parse, parseStored } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";

@@ -51,6 +51,11 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
   }
 }
 
+/** Parses the text of a stored continuous query or alert. Without `hasWholeNames`, names end as they did up to 0.4.0. */
+export function parseStored(sql: string, options: ParseOptions, hasWholeNames: boolean): ParsedStatement {
+  return parse(sql, hasWholeNames ? options : { ...options, reading: "short" });
+}
+
 /** True if nodes before cluster version 6 would reject a valid statement for its quoted names, or read them differently. */
 export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
   if (!/["`]/.test(sql)) return false;

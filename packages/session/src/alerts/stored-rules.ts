@@ -1,6 +1,6 @@
 import type { ContinuousDefinition } from "@ringtide/cluster";
 import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from "@ringtide/common";
-import { parse } from "@ringtide/sql";
+import { parseStored } from "@ringtide/sql";
 import type { RunTimes } from "../continuous/schedule.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import { Rule } from "./definition.ts";
@@ -39,7 +39,7 @@ export class StoredRules {
   #parse({ sql, zone, resolvesQuotedNames }: ContinuousDefinition): Rule | RingtideError {
     try {
       const syntax = { ...DIALECTS.ringtide.syntax, resolvesQuotedNames: resolvesQuotedNames === true };
-      const statement = parse(sql, { precision: this.#precision, zone, syntax });
+      const statement = parseStored(sql, { precision: this.#precision, zone, syntax }, true);
       assert(statement.kind === "createAlert", "the text of an alert rule is a CREATE ALERT statement");
       return new Rule(statement, sql);
     } catch (error) {
