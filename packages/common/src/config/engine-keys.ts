@@ -111,7 +111,7 @@ const FILES = {
   }),
   disk_reserve_bytes: integer(256 * MIB, ANY_SIZE, {
     unit: "bytes",
-    help: "Below this much free space for data or log, a node rejects all writes. The reserve is for flushes, elections and membership changes. Reads still work.",
+    help: "Below this much free space for data or log, a node also rejects schema changes. The reserve is for deletions, flushes, elections and membership changes.",
   }),
 } as const;
 

@@ -396,7 +396,7 @@ export interface BeatBatch {
   readonly messages: readonly RaftMessage[];
   readonly oldestPendingSyncMs: number;
   readonly longestTurnMs: number;
-  /** 0: enough free space; 1: less than disk_low_water_bytes; 2: less than disk_reserve_bytes */
+  /** 0: enough free space; 1: less than disk_low_water_bytes; 2: less than disk_reserve_bytes; 3: the log is full too */
   readonly diskLevel: number;
   /** The newest block encoder version that the node supports. 0 means 1. */
   readonly encoderVersion: number;
