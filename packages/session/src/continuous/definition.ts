@@ -6,6 +6,7 @@ import {
   needsQuotedNames,
   type ParseOptions,
   parse,
+  parseStored,
   resultWindowsOf,
 } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
@@ -116,7 +117,7 @@ export class Definitions {
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
     const syntax = { ...dialect.syntax, resolvesQuotedNames: order.resolvesQuotedNames === true };
     const options = { ...this.#options, zone, syntax };
-    const statement = parse(sql, order.hasWholeNames === true ? options : { ...options, reading: "short" });
+    const statement = parseStored(sql, options, order.hasWholeNames === true);
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const body = { ...statement.body, ignoresQuotes: order.ignoresQuotes === true };
     const schedule = new Schedule(statement, BigInt(created), options);
