@@ -286,14 +286,17 @@ describe("an archive", () => {
     expect(await archived(2)).toEqual([1, 2]);
   });
 
-  it("waits while its collector is of an earlier release", async () => {
+  it.each([
+    ["supportsArchives", { isArchive: true }],
+    ["keepsExpiredRows", {}],
+  ])("waits while its collector is of a release without %s", async (field, order) => {
     const { site, cluster, sql, create, table, task } = await exporting({ starts: false });
     site.startCollectors();
     const net = cluster.node(0).machine.beside?.net;
     assert(net !== undefined, "the collector runs");
     // Renames the field on the network. The length of the message stays the same.
     const asReleased = (request: Uint8Array) =>
-      Buffer.from(Buffer.from(request).toString("latin1").replace("supportsArchives", "x".repeat(16)), "latin1");
+      Buffer.from(Buffer.from(request).toString("latin1").replace(field, "x".repeat(field.length)), "latin1");
     const connect = net.connect.bind(net);
     net.connect = (...target) => {
       const connection = connect(...target);
@@ -303,7 +306,7 @@ describe("an archive", () => {
     };
     site.startTool(0);
     await sql(insert("root.a.d", 1, 1));
-    await create({ isArchive: true });
+    await create(order);
     await task("it waits", ({ subtasks }) => subtasks.every(({ reason }) => reason?.includes("too old")));
     expect(await table("root.a")).toEqual([]);
   });

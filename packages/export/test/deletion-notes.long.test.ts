@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { exporting, insert } from "./support/exporting.ts";
 
-const LOSES_EXPIRED = "also deletes from exported tables the rows that have expired in the cluster (older than 30d)";
+const KEEPS_EXPIRED = "exported tables keep the rows that have expired in the cluster (older than 30d)";
 const KEEPS_ROWS = "exported tables keep their rows of these series";
 
 /** `root.a` and `root.b` have a TTL, and only `root.a` is exported. */
@@ -15,17 +15,17 @@ async function started(order = {}) {
 }
 
 describe("DELETE FROM and its preview", () => {
-  it("warn if the time range includes expired rows that an export has", async () => {
+  it("say so if the time range includes expired rows that an export has", async () => {
     const { notesOn } = await started();
     for (const sql of [
       "DELETE FROM root.a.d.s WHERE time < now() - 1d",
       "DELETE FROM root.*.d.s WHERE time IN (1, 5)",
       "DELETE FROM root.a",
     ])
-      for (const text of [`EXPLAIN ${sql}`, sql]) expect(await notesOn(text), text).toContain(LOSES_EXPIRED);
+      for (const text of [`EXPLAIN ${sql}`, sql]) expect(await notesOn(text), text).toContain(KEEPS_EXPIRED);
   });
 
-  it("do not warn for recent rows, other paths, conditions on values, or without a TTL", async () => {
+  it("say nothing for recent rows, other paths, conditions on values, or without a TTL", async () => {
     const { sql, notesOn } = await started();
     const expectSilent = async (statement: string): Promise<void> => {
       for (const text of [`EXPLAIN ${statement}`, statement]) expect(await notesOn(text), text).not.toContain("export");
@@ -37,15 +37,15 @@ describe("DELETE FROM and its preview", () => {
     await expectSilent("DELETE FROM root.a.d");
   });
 
-  it("do not warn for an archive, which keeps those rows", async () => {
+  it("say so for an archive", async () => {
     const { notesOn } = await started({ isArchive: true });
-    expect(await notesOn("DELETE FROM root.a")).toMatch(/^to undo this, run UNDO DELETION \d+$/);
+    expect(await notesOn("DELETE FROM root.a")).toContain(KEEPS_EXPIRED);
   });
 
-  it("warn between two runs of export-parquet, whose task is then deleted", async () => {
+  it("say so between two runs of export-parquet, whose task is then deleted", async () => {
     const { ask, notesOn } = await started();
     await ask({ do: "deleteExport", path: "root.a.**" });
-    expect(await notesOn("DELETE FROM root.a")).toContain(LOSES_EXPIRED);
+    expect(await notesOn("DELETE FROM root.a")).toContain(KEEPS_EXPIRED);
   });
 });
 

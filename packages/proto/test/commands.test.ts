@@ -12,7 +12,7 @@ const VALID = {
   ...allOf("group directory date path from to file lossId name storageGroup topics topic payload destination", "a"),
   ...allOf("refusal token note centre damaged code text endpoint", "a"),
   ...allOf("isPaused isTrial losesOthers acceptsLoss isAdvanced allowsDamaged isArchive isEmpty", true),
-  ...allOf("supportsDeviceTags supportsArchives", true),
+  ...allOf("supportsDeviceTags supportsArchives keepsExpiredRows", true),
   ...allOf("sites settings", ["a"]),
   ...allOf("finished end", { index: 1, name: 2 }),
   lost: [1],

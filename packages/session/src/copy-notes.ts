@@ -1,7 +1,7 @@
 /* Notes on what a deletion means for the copies of the data, where that differs from what users expect. */
 
 import type { ClusterApi } from "@ringtide/cluster";
-import { isPrefixPath, listed, PathPattern, ttlsFor, ttlText } from "@ringtide/common";
+import { isPrefixPath, listed, PathPattern, supports, ttlsFor, ttlText } from "@ringtide/common";
 
 type ExportTask = ClusterApi["metaState"]["exports"]["tasks"][number];
 
@@ -23,20 +23,26 @@ function exportsOf({ metaState }: ClusterApi, patterns: readonly PathPattern[]):
   });
 }
 
-/** For a deletion of the points from `from` on. Only an archive keeps the rows that had expired in the cluster. */
+/** For a deletion of the points from `from` on. */
 export function notesOnExpiredRows(cluster: ClusterApi, patterns: readonly PathPattern[], from: bigint): string[] {
   let shortestMs = Infinity;
+  let mayLoseRows = false;
   for (const { task, top } of exportsOf(cluster, patterns)) {
-    if (task.isArchive) continue;
     for (const { ttlMs } of ttlsFor(cluster.metaState.ttls, top)) {
       const expiredBefore = cluster.time.nowTicks(-ttlMs);
-      if (from < expiredBefore && BigInt(task.from ?? from) < expiredBefore) shortestMs = Math.min(shortestMs, ttlMs);
+      if (from >= expiredBefore || BigInt(task.from ?? from) >= expiredBefore) continue;
+      shortestMs = Math.min(shortestMs, ttlMs);
+      mayLoseRows ||= !task.isArchive && !supports(cluster.metaState, "visibleExportDeletions");
     }
   }
   if (shortestMs === Infinity) return [];
   const ttl = ttlText(shortestMs);
+  if (!mayLoseRows)
+    return [
+      `exported tables keep the rows that have expired in the cluster (older than ${ttl}). To erase those too, delete them from the tables with a Delta Lake engine`,
+    ];
   return [
-    `this also deletes from exported tables the rows that have expired in the cluster (older than ${ttl}), and UNDO cannot restore those. To keep them, copy the tables before the export continues`,
+    `until the upgrade is complete, this may also delete from exported tables the rows that have expired in the cluster (older than ${ttl}), and UNDO cannot restore those. To keep them, copy the tables before the export continues`,
   ];
 }
 

@@ -107,7 +107,7 @@ export class OwnNode {
   }
 
   ticket(token: string, task: number): Promise<ExportTask> {
-    return this.#ask({ do: "ticket", token, task, supportsArchives: true });
+    return this.#ask({ do: "ticket", token, task, supportsArchives: true, keepsExpiredRows: true });
   }
 
   /** Streams the checksums of all series at and below `path`. */

@@ -62,7 +62,7 @@ const MIN_GAP_MS = 3_600_000n;
 /**
  * Prepares deletions and series changes for sync, on the leader of a data group. In a source cluster, it adds the time
  * spans of the currently visible rows to the entry. In a target cluster, it checks imports against the local state.
- * An archive needs the same spans as a sync target.
+ * An export needs the same spans as a sync target.
  */
 export class SyncedWrites {
   readonly #parts: SyncedWritesParts;
@@ -89,19 +89,17 @@ export class SyncedWrites {
 
   #needsSpans(command: Command): boolean {
     if (this.#hasTarget) return true;
-    // Dropping series removes nothing from an archive.
+    // Dropping series removes nothing from an export.
     if (command.kind !== "deleteData" && command.kind !== "import") return false;
     const { tasks, deleted } = this.#parts.metaState.exports;
-    return [...tasks, ...deleted].some(
-      ({ isArchive, path }) => isArchive && prefixesOf(command).some(overlapWith(path)),
-    );
+    return [...tasks, ...deleted].some(({ path }) => prefixesOf(command).some(overlapWith(path)));
   }
 
   get #hasTarget(): boolean {
     return this.#parts.metaState.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
   }
 
-  /** A feed that is not in the meta state yet may belong to a sync target or an archive. */
+  /** A feed that is not in the meta state yet may belong to a sync target or an export. */
   get #hasUnknownFeed(): boolean {
     const { metaState, storage } = this.#parts;
     const own = storage().feeds();
@@ -191,7 +189,7 @@ export class SyncedWrites {
     });
     if (skipped > 0)
       logger.warn(
-        "deletion is too large, too slow to read, or hits a damaged file; archives and sync targets keep some rows",
+        "deletion is too large, too slow to read, or hits a damaged file; exports and sync targets keep some rows",
         {
           ...{ group: groupName(storage.group), series: skipped },
         },

@@ -20,7 +20,7 @@ export interface KeptDeletion {
   readonly devices: readonly HitDevice[];
   /**
    * `limited`: the deletion as issued; `visible` records of the same entry list the rows that it removed. `unlimited`:
-   * there are no such records, because the cluster did not sync or had nodes of release 0.3.0.
+   * there are no such records, because the release of the leader did not record them for this kind of feed.
    */
   readonly role: (typeof ROLES)[number];
 }
@@ -127,13 +127,17 @@ export function decodeKeptDeletions(index: number, bytes: Uint8Array): readonly 
   return all;
 }
 
-/** Decodes only the `visible` records of deletions that keep their series. They precede the deletion as issued. */
+/**
+ * Decodes the deletions that keep their series: their `visible` records, which precede the deletion as issued, or else
+ * their `unlimited` one.
+ */
 export function decodeVisibleDeletions(index: number, bytes: Uint8Array): readonly KeptDeletion[] {
   const visible: KeptDeletion[] = [];
   let isOfDrop = false;
   for (const record of decodeKeptDeletions(index, bytes).toReversed()) {
     if (record.role !== "visible") isOfDrop = record.dropsSeries;
     else if (!isOfDrop) visible.push(record);
+    if (record.role === "unlimited" && !isOfDrop) visible.push(record);
   }
   return visible;
 }

@@ -213,9 +213,13 @@ export class RangeReader {
     for await (const [role, item] of this.#keptDeletions(() => 0)) if (role !== "visible") yield item;
   }
 
-  /** Yields the deletions for an archive: the spans of visible rows that were deleted without their series. */
-  async *visibleDeletions(): AsyncGenerator<DeletionItem & { readonly index: number }> {
-    for await (const [, item, index] of this.#keptDeletions(() => 0, decodeVisibleDeletions)) yield { ...item, index };
+  /**
+   * Yields the deletions for an export: the spans of visible rows that were deleted without their series. Up to release
+   * 0.6.0, leaders recorded spans only for archives and sync. With `orAsIssued`, such deletions have their whole range.
+   */
+  async *visibleDeletions(orAsIssued = false): AsyncGenerator<DeletionItem & { readonly index: number }> {
+    for await (const [role, item, index] of this.#keptDeletions(() => 0, decodeVisibleDeletions))
+      if (role === "visible" || orAsIssued) yield { ...item, index };
   }
 
   /**

@@ -67,10 +67,10 @@ export async function* slotBatchOf(
   }
   // The table of a dropped storage group still receives the deletions from before the drop.
   const tables = new Set([...has.keys(), ...source.storageGroups]);
-  const deletions = task.isArchive ? reader.visibleDeletions() : reader.deletions();
+  const deletions = reader.visibleDeletions(!task.isArchive);
   if (!call.isFirst)
-    for await (const { device, measurements: all, dropsSeries, from, to } of deletions) {
-      if (dropsSeries || !isWithin(device) || !selection.takes(device)) continue;
+    for await (const { device, measurements: all, from, to } of deletions) {
+      if (!isWithin(device) || !selection.takes(device)) continue;
       const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
       for (const table of pathsOf(device)) {
         if (measurements.length === 0 || !tables.has(table) || !lacks(table, device)) continue;

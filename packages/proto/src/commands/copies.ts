@@ -68,7 +68,13 @@ export const COPY_COMMAND = v.variant("do", [
   /** Announces the address of the node's collector. It is repeated every few seconds. Returns `Collecting`. */
   v.object({ do: v.literal("collect"), endpoint: TEXT }),
   /** Returns `ExportTask`, if a SyncTool with this token is running and the task's creator is still authorized. */
-  v.object({ do: v.literal("ticket"), token: TEXT, task: POSITIVE_INTEGER, supportsArchives: LENIENT_FLAG }),
+  v.object({
+    do: v.literal("ticket"),
+    token: TEXT,
+    task: POSITIVE_INTEGER,
+    supportsArchives: LENIENT_FLAG,
+    keepsExpiredRows: LENIENT_FLAG,
+  }),
   /** Releases the hard links. Returns `Changed`. */
   v.object({ do: v.literal("unlink"), group: POSITIVE_INTEGER, centre: TEXT }),
 ]);

@@ -1,4 +1,4 @@
-import { addressText, isLoopback, isUnspecified, parseAddress, RingtideError } from "@ringtide/common";
+import { addressText, isLoopback, isUnspecified, parseAddress, RingtideError, supports } from "@ringtide/common";
 import type { Collecting, CopyRequest, ExportTask } from "@ringtide/proto";
 import { otherDirectoriesOf } from "../other-directories.ts";
 import type { Serving } from "../readiness.ts";
@@ -32,5 +32,10 @@ export async function ticket({ cluster }: Serving, request: CopyRequest<"ticket"
   // An older collector would send deletions with their entire time range.
   if (task.isArchive && request.supportsArchives !== true)
     throw new RingtideError("UNSUPPORTED", "the task is an archive, and this collector is too old for it: upgrade it");
+  if (!task.isArchive && request.keepsExpiredRows !== true && supports(cluster.metaState, "visibleExportDeletions"))
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "this collector is too old, and would delete expired rows from the tables: upgrade it",
+    );
   return task;
 }
