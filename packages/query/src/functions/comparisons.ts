@@ -1,6 +1,7 @@
 import { RingtideError, utf8Bytes } from "@ringtide/common";
 import type { Comparison, Literal } from "@ringtide/sql";
 import { blobBytes, type Column, DataType, hasBytes, SeriesType, type TextVector, typeName } from "@ringtide/tsfile";
+import { isNaNAt } from "./order.ts";
 import { dateOf } from "./value-text.ts";
 
 /**
@@ -10,6 +11,8 @@ import { dateOf } from "./value-text.ts";
 export type TypedComparison =
   | { readonly kind: "never" }
   | { readonly kind: "always" }
+  /** The constant NaN equals NaN, because sensors send it instead of a reading. */
+  | { readonly kind: "nan"; readonly isEqual: boolean }
   | { readonly kind: "number"; readonly comparison: Comparison; readonly value: number }
   | { readonly kind: "int64"; readonly comparison: Comparison; readonly value: bigint }
   | { readonly kind: "text"; readonly comparison: Comparison; readonly value: Uint8Array };
@@ -48,12 +51,12 @@ export function typedComparison(
       throw mismatch(name, type, literal);
     case DataType.FLOAT:
       // Round the literal to FLOAT precision, so that 1.1 means the FLOAT nearest to 1.1.
-      if (literal.kind === "decimal") return { kind: "number", comparison, value: Math.fround(literal.value) };
+      if (literal.kind === "decimal") return decimalComparison(comparison, Math.fround(literal.value));
       if (literal.kind === "integer") return doubleComparison(comparison, literal.value);
       throw mismatch(name, type, literal);
     case DataType.INT32:
     case DataType.DOUBLE:
-      if (literal.kind === "decimal") return { kind: "number", comparison, value: literal.value };
+      if (literal.kind === "decimal") return decimalComparison(comparison, literal.value);
       if (literal.kind === "integer") return doubleComparison(comparison, literal.value);
       throw mismatch(name, type, literal);
   }
@@ -85,6 +88,11 @@ const IN_WORDS: Readonly<Record<Literal["kind"], string>> = {
 
 const NEVER: TypedComparison = { kind: "never" };
 const ALWAYS: TypedComparison = { kind: "always" };
+
+function decimalComparison(comparison: Comparison, value: number): TypedComparison {
+  if (!Number.isNaN(value)) return { kind: "number", comparison, value };
+  return comparison === "=" || comparison === "!=" ? { kind: "nan", isEqual: comparison === "=" } : NEVER;
+}
 
 /** Compares 64-bit integers with a decimal. */
 function wholeComparison(comparison: Comparison, value: number): TypedComparison {
@@ -120,7 +128,9 @@ export function compareColumn(column: Column, rows: number, test: TypedCompariso
     return;
   }
   if (test.kind === "always") mask.fill(1);
-  else if (test.kind === "text") {
+  else if (test.kind === "nan") {
+    for (let row = 0; row < rows; row++) mask[row] = isNaNAt(column, row) === test.isEqual ? 1 : 0;
+  } else if (test.kind === "text") {
     if (hasBytes(column)) compareTexts(column.values, rows, test.comparison, test.value, mask);
   } else if (test.kind === "int64") {
     if (column.type === DataType.INT64) compareInt64(column.values, rows, test.comparison, test.value, mask);

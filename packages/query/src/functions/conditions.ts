@@ -175,17 +175,13 @@ export const coalesce: Preparation = (inputs) => {
   return { ...ofColumns(positions, kernel), doubles: stored === DataType.DOUBLE ? positions : [] };
 };
 
-/** Implements nullif. Unlike in a comparison, NaN equals NaN, because sensors send it instead of a reading. */
 export const nullIf: Preparation = ([input, marker]) => {
   assert(input !== undefined && marker?.constant !== undefined, "nullif has a value and a constant");
-  const removesNaN = marker.constant.kind === "decimal" && Number.isNaN(marker.constant.value);
-  const test = removesNaN ? undefined : typedComparison(input.name, input.type, "!=", marker.constant);
+  const test = typedComparison(input.name, input.type, "!=", marker.constant);
   return ofColumns([0], ([column]) => {
     assert(column !== undefined, "the input column exists");
-    const isKept = new Uint8Array(rowsOf(column)).fill(1);
-    if (test !== undefined) compareColumn(column, isKept.length, test, isKept);
-    else if (column.type === DataType.DOUBLE || column.type === DataType.FLOAT)
-      for (let row = 0; row < isKept.length; row++) if (Number.isNaN(column.values[row])) isKept[row] = 0;
+    const isKept = new Uint8Array(rowsOf(column));
+    compareColumn(column, isKept.length, test, isKept);
     // The buffer of a DOUBLE input may be reused after this step.
     return withNulls(column.type === DataType.DOUBLE ? { ...column, values: column.values.slice() } : column, isKept);
   });

@@ -3,6 +3,7 @@ import type { Literal } from "@ringtide/sql";
 import { type Column, DataType, hasBytes, isBytesType, type SeriesType, storedType } from "@ringtide/tsfile";
 import { typedComparison } from "./comparisons.ts";
 import { halvesOf } from "./numbers.ts";
+import { isNaNAt } from "./order.ts";
 
 /** Returns 1 for each row whose value is in the list, and 0 otherwise. The result for null rows is unspecified. */
 export type ListTest = (column: Column) => Uint8Array;
@@ -14,7 +15,9 @@ export function listTest(name: string, type: SeriesType, members: readonly Liter
   if (isBytesType(stored)) return amongTexts(tests.flatMap((test) => (test.kind === "text" ? [test.value] : [])));
   if (stored === DataType.INT64)
     return amongInt64s(tests.flatMap((test) => (test.kind === "int64" ? [test.value] : [])));
-  return amongNumbers(tests.flatMap((test) => (test.kind === "number" ? [test.value] : [])));
+  const amongOthers = amongNumbers(tests.flatMap((test) => (test.kind === "number" ? [test.value] : [])));
+  if (tests.every(({ kind }) => kind !== "nan")) return amongOthers;
+  return (column) => amongOthers(column).map((found, row) => (isNaNAt(column, row) ? 1 : found));
 }
 
 /* Each binary search below finds the first member that is not less than the value. */

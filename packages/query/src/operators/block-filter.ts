@@ -49,12 +49,12 @@ function combine(kind: "and" | "or", tests: readonly BlockTest[]): BlockTest {
     : (statisticsOf) => tests.some((test) => test(statisticsOf));
 }
 
-/** False if no value of the column can pass the comparison. NaN, which min and max exclude, passes only `!=`. */
+/** False if no value of the column can pass the comparison. Min and max exclude NaN. */
 function mayHold(test: TypedComparison, statistics: ColumnStatistics | undefined): boolean {
   if (statistics === undefined) return true;
   if (statistics.count === 0 || test.kind === "never") return false;
   const { min, max } = statistics;
-  if (test.kind === "always" || test.kind === "text" || min === undefined || max === undefined) return true;
+  if ((test.kind !== "number" && test.kind !== "int64") || min === undefined || max === undefined) return true;
   const { comparison, value } = test;
   switch (comparison) {
     case "<":

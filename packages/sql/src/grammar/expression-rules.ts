@@ -1,4 +1,4 @@
-import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
+import { EOF, type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
 import type { Expression } from "../ast/ast.ts";
 import { silentCallOf } from "../checks/alerts.ts";
 import { caseOf } from "../checks/cases.ts";
@@ -14,11 +14,14 @@ import {
   BACKQUOTED,
   CloseRound,
   Comma,
+  ComparisonSign,
+  Decimal,
   DoubleQuoted,
   Equal,
   Fault,
   Identifier,
   K,
+  lengthOf,
   Name,
   OpenRound,
   Operator,
@@ -57,6 +60,14 @@ const TEXTS: ReadonlySet<TokenType> = new Set([SingleQuoted, DoubleQuoted]);
 function retype(token: IToken, type: TokenType): void {
   token.tokenType = type;
   token.tokenTypeIdx = type.tokenTypeIdx ?? 0;
+}
+
+/** Makes the bare word Infinity a number. It is not reserved, so it names a series wherever this is not called. */
+function tellInfinity(token: IToken): void {
+  if (token.tokenType !== Identifier || lengthOf(token) !== token.image.length || !/^infinity$/i.test(token.image))
+    return;
+  retype(token, Decimal);
+  token.image = "Infinity";
 }
 
 /** Only `substring(s1 FROM 2 FOR 3)` may use keywords instead of commas. */
@@ -139,11 +150,15 @@ export class ExpressionRules extends ValueRules {
       SEP: operators,
       DEF: () => {
         this.ACTION(() => terms.next(this.LA(0)));
+        const isCompared = this.ACTION(() => !hasTests || tokenMatcher(this.LA(0), ComparisonSign));
         this.MANY(() => {
           const sign = this.CONSUME(Prefix);
           this.ACTION(() => terms.prefix(sign));
         });
-        this.ACTION(() => this.#tellKeyword());
+        this.ACTION(() => {
+          if (isCompared) tellInfinity(this.LA(1));
+          this.#tellKeyword();
+        });
         const value = this.OR([
           { ALT: () => this.SUBRULE(this.parentheses) },
           { IGNORE_AMBIGUITIES: true, ALT: () => this.SUBRULE(this.caseExpression) },
@@ -315,6 +330,10 @@ export class ExpressionRules extends ValueRules {
     // In IoTDB, CONTAINS is a synonym of IN.
     this.OR([{ ALT: () => this.CONSUME(K.IN) }, { ALT: () => this.CONSUME(K.CONTAINS) }]);
     this.CONSUME(OpenRound);
+    this.ACTION(() => {
+      for (let at = 1; this.LA(at).tokenType !== CloseRound && this.LA(at).tokenType !== EOF; at++)
+        tellInfinity(this.LA(at));
+    });
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => members.push(this.SUBRULE(this.value)) });
     this.CONSUME(CloseRound);
     return { level: LEVELS.in, judge: (subject: Operand) => membershipOf(subject, members, isNegated, this.options) };

@@ -404,7 +404,7 @@ export const DurationText = single("DurationText");
 export const Decimal = single("Decimal");
 export const Integer = single("Integer");
 
-const ComparisonSign = createToken({ name: "ComparisonSign", categories: Operator });
+export const ComparisonSign = createToken({ name: "ComparisonSign", categories: Operator });
 export const Equal = createToken({ name: "Equal", categories: ComparisonSign });
 const Unequal = createToken({ name: "Unequal", categories: ComparisonSign });
 export const AndSign = createToken({ name: "AndSign", categories: Operator });

@@ -46,7 +46,7 @@ export function edges(model: Model): Pairs {
     ],
     [`SELECT d FROM ${d} WHERE d > 0`, raw(model, paths(d, "d"), (time) => (model.at(`${d}.d`, time) as number) > 0)],
     [`SELECT d FROM ${d} WHERE d = 0`, raw(model, paths(d, "d"), (time) => model.at(`${d}.d`, time) === 0)],
-    [`SELECT d FROM ${d} WHERE d = NaN`, raw(model, paths(d, "d"), () => false)],
+    [`SELECT d FROM ${d} WHERE d = NaN`, raw(model, paths(d, "d"), (time) => Number.isNaN(model.at(`${d}.d`, time)))],
     [`SELECT d FROM ${d} WHERE d != 0`, raw(model, paths(d, "d"), (time) => (model.at(`${d}.d`, time) ?? 0) !== 0)],
     [
       `SELECT l FROM ${d} WHERE l >= ${MAX_TIME} OR l = ${MIN_TIME}`,
