@@ -12,13 +12,20 @@ interface Range {
 /** Each `ranges` is an output of `encodeRanges`. Requires the feature `deletedRows`. */
 export type DeletedTimes =
   | { readonly kind: "ranges"; readonly ranges: string }
-  /** Each range is one row. Other devices lose nothing, and the outcome counts rows instead of series. */
-  | { readonly kind: "rows"; readonly devices: readonly { readonly device: string; readonly ranges: string }[] };
+  /** Each range is one row, or consecutive rows. Other devices lose nothing, and the outcome counts rows instead of series. */
+  | { readonly kind: "rows"; readonly devices: readonly DeletedRows[] };
+
+interface DeletedRows {
+  readonly device: string;
+  readonly ranges: string;
+  /** Set by the leader if there are more rows than ranges. Requires the feature `deletedRuns`. */
+  readonly rows?: number;
+}
 
 /** The values for which rows were chosen. The leader keeps a row whose values have changed since. */
 export interface TestedValues {
   readonly measurements: readonly string[];
-  /** A `rowChecksum` for each row, in the order of `DeletedTimes`. */
+  /** For each range, in the order of `DeletedTimes`: the sum of `rowChecksum` over its rows, modulo 2^32. */
   readonly checksums: readonly number[];
 }
 
@@ -58,7 +65,9 @@ export function isDeletedTimes(value: unknown): value is DeletedTimes {
   const { kind, ranges, devices }: Record<string, unknown> = Object(value);
   if (kind === "ranges") return areEncodedRanges(ranges);
   if (kind !== "rows" || !Array.isArray(devices)) return false;
-  return devices.every((one) => typeof one?.device === "string" && areEncodedRanges(one.ranges));
+  return devices.every(
+    (one) => typeof one?.device === "string" && areEncodedRanges(one.ranges) && Number.isSafeInteger(one.rows ?? 0),
+  );
 }
 
 /** Returns a function that finds the ranges that a device loses. */

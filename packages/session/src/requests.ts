@@ -45,6 +45,8 @@ export interface StatementRequest {
   readonly takesSets?: boolean;
   /** Hints are optional, because they may vary, and the client of 0.4.0 needs a repeated query to have the same notes. */
   readonly takesHints?: boolean;
+  /** Set if a person reads the outcome. A deletion then counts its points first. */
+  readonly takesSummary?: boolean;
   /** Set by callers that have chosen the retention policies: paths follow no alias, and get no note on other policies. */
   readonly hasChosenPolicies?: boolean;
   /** Set by exports: a query names the retention policies that it omits, even if none is the default. */
@@ -76,6 +78,8 @@ export type StatementResult =
   | {
       readonly kind: "done";
       readonly affected: number;
+      /** Set if `affected` alone does not tell what was done; see `summaryOfStatement`. */
+      readonly summary?: string;
       /** For SELECT INTO with `asLines`: how many of the affected rows had the target and time of an earlier one. */
       readonly mergedRows?: number;
       /** See `Written`. */

@@ -4,8 +4,9 @@ import { timeAt, valueAt } from "@ringtide/tsfile";
 import { beforeAll, expect, it } from "vitest";
 import { SeededRandom, SimCluster } from "../src/index.ts";
 import { untilNewestVersion } from "../src/sim/plain-cluster.ts";
+import { SMALL_SIZES } from "../src/sim/sim-config.ts";
 
-const cluster = new SimCluster({ seed: SEED, nodes: 3 });
+const cluster = new SimCluster({ seed: SEED, nodes: 3, changes: { ...SMALL_SIZES, raftLogBufferSize: 2 ** 20 } });
 let sessions: SessionService;
 let sessionId = 0;
 
@@ -71,6 +72,11 @@ beforeAll(async () => {
     "INSERT INTO root.v.c(time, rpm) VALUES (2, 5)",
     "INSERT INTO root.v.q(time, mode, `set mode`) VALUES (2, 'a', 'a'), (3, 'a', 'b')",
     "ALTER TIMESERIES root.v.q.mode ADD TAGS 'made by'='a b'",
+    "CREATE TIMESERIES root.n.n.f WITH DATATYPE=FLOAT",
+    "INSERT INTO root.n.n(time, t, f) VALUES (11, 1.5, 1.5), (12, NaN, NaN)",
+    "SELECT (t - 1) / 0.0 INTO root.n.n(big) FROM root.n.n",
+    "SELECT (1 - t) / 0.0 INTO root.n.n(low) FROM root.n.n",
+    "FLUSH",
     "CREATE USER part 'secret'",
     "GRANT USER part PRIVILEGES DELETE_TIMESERIES ON root.v",
     "GRANT USER part PRIVILEGES READ_TIMESERIES ON root.v.a.rpm",
@@ -124,6 +130,41 @@ it.each([
   const before = await pointsOf("root.v");
   await expect(execute(`DELETE FROM ${rest}`, open(user))).rejects.toThrow(message);
   expect(await pointsOf("root.v")).toEqual(before);
+});
+
+it.each([
+  ["t", "t = NaN", [12]],
+  ["f", "NaN = f", [12]],
+  ["t", "t != NaN", [11]],
+  ["t", "NOT t = NaN", [11]],
+  ["t", "t * 2 = NaN", [12]],
+  ["t", "t IN (7, NaN)", [12]],
+  ["f", "f NOT IN (NaN)", [11]],
+  ["t", "t >= NaN", []],
+  ["big", "big = Infinity", [11]],
+  ["big", "big < Infinity", []],
+  ["low", "low = -Infinity", [11]],
+  ["low", "low IN (NaN, -Infinity, Infinity)", [11, 12]],
+  ["t", "t BETWEEN -Infinity AND Infinity", [11]],
+])("SELECT, EXPLAIN and DELETE of %s agree on %s", async (name, where, times) => {
+  const before = await pointsOf("root.n");
+  const expected = before.filter((point) => times.some((time) => point.startsWith(`root.n.n.${name} ${time}=`)));
+  expect(expected).toHaveLength(times.length);
+  expect((await execute(`SELECT ${name} FROM root.n.n WHERE ${where}`)).points).toEqual(expected);
+  const sql = `DELETE FROM root.n.n.${name} WHERE ${where}`;
+  expect((await execute(`EXPLAIN ${sql}`)).points).toContain(`Points=${times.length}`);
+  const deleted = await execute(sql);
+  expect(await pointsOf("root.n")).toEqual(before.filter((point) => !expected.includes(point)));
+  if (times.length > 0) await execute(undoOf(deleted));
+  expect(await pointsOf("root.n")).toEqual(before);
+});
+
+it("reads Infinity as a series where no number is compared, and in backquotes", async () => {
+  await execute("INSERT INTO root.word.d(time, Infinity, v) VALUES (1, 1, 2), (2, 9, 2)");
+  for (const where of ["Infinity > 5", "v < `Infinity`"])
+    expect((await execute(`SELECT Infinity FROM root.word.d WHERE ${where}`)).points).toEqual([
+      "root.word.d.Infinity 2=9",
+    ]);
 });
 
 it("needs the privilege to read only for values", async () => {
@@ -189,7 +230,54 @@ it("never deletes a value that a concurrent write has corrected", async () => {
   expect(notes).toContain("may have changed meanwhile");
 });
 
-it("finds rows that are blocks apart, and refuses more than 10,000", async () => {
+/** Writes a row every 5 s. */
+async function fill(device: string, rows: number, valueAtRow: (row: number) => number): Promise<void> {
+  const values = Array.from({ length: rows }, (_, row) => `(${row * 5000}, ${valueAtRow(row)})`);
+  for (let first = 0; first < rows; first += 10_000)
+    await execute(`INSERT INTO ${device}(time, v) VALUES ${values.slice(first, first + 10_000).join()}`);
+}
+
+const countOf = async (name: string, device: string) =>
+  (await execute(`SELECT count(${name}) AS n FROM ${device}`)).points;
+
+it("deletes a day of consecutive readings, and no row between them that does not match", async () => {
+  await fill("root.day.a", 17_301, (row) => (row < 10 || row === 9000 || row > 17_290 ? 20 : -127));
+  await fill("root.day.b", 3, () => -127);
+  await execute("FLUSH");
+  await execute("INSERT INTO root.day.a(time, v, rpm) VALUES (100001, null, 1), (200001, 20, null), (300000, -127, 2)");
+  const earlier = await execute("DELETE FROM root.day.a WHERE time = 200001");
+  const sql = "DELETE FROM root.day WHERE v = -127";
+  expect((await execute(`EXPLAIN ${sql}`)).points).toEqual(["Complete=true", "Devices=2", "Points=17284", "Series=3"]);
+  const session = open();
+  const deleted = await execute(sql, session);
+  expect(deleted).toMatchObject({ affected: 17_283, notes: expect.stringContaining("17,283 rows with 17,284 points") });
+  expect((await execute(sql, session, true)).affected).toBe(17_283);
+  expect(await pointsOf("root.day")).toHaveLength(22);
+  expect((await execute(undoOf(earlier))).points).toContain("Restored=1");
+  expect((await execute(undoOf(deleted))).points).toContain("Restored=17284");
+  expect(await countOf("v", "root.day.a")).toEqual(["n=17302"]);
+});
+
+it("never deletes a row that is written between consecutive matches during the statement", async () => {
+  let notes = "";
+  for (let round = 0; round < amount(3, 12); round++) {
+    const device = `root.between.d${round}`;
+    await fill(device, 10_500, () => -127);
+    await execute(`INSERT INTO ${device}(time, rpm) VALUES (0, 1)`);
+    const deleting = start(`DELETE FROM ${device} WHERE v = -127`);
+    const writes = [];
+    for (let row = 0; row < 60; row++) {
+      writes.push(start(`INSERT INTO ${device}(time, ${round % 2 === 0 ? "rpm" : "v"}) VALUES (${row * 5000 + 1}, 1)`));
+      await cluster.run(1);
+    }
+    notes += (await cluster.runFor(Promise.all([deleting, ...writes]), 60_000))[0].notes;
+    await execute(`DELETE FROM ${device} WHERE v = -127`);
+    expect(await pointsOf(device)).toHaveLength(60);
+  }
+  expect(notes).toContain("may have changed meanwhile");
+});
+
+it("finds rows that are blocks apart, and refuses more than 10,000 ranges", async () => {
   const random = new SeededRandom(SEED);
   for (let block = 0; block < 12; block++) {
     const outlier = block % 5 === 0 ? random.below(1000) : -1;
@@ -198,9 +286,10 @@ it("finds rows that are blocks apart, and refuses more than 10,000", async () =>
     await execute("FLUSH");
   }
   const times = Array.from({ length: 10_001 }, (_, at) => 2 * at);
-  for (const where of ["v = 1", `time IN (${times.join()})`])
-    await expect(execute(`DELETE FROM root.long WHERE ${where}`)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
-  expect((await execute("EXPLAIN DELETE FROM root.long WHERE v = 1")).points).toContain("Complete=false");
+  await fill("root.apart.d", 20_002, (row) => row % 2);
+  for (const rest of ["root.apart WHERE v = 1", `root.long WHERE time IN (${times.join()})`])
+    await expect(execute(`DELETE FROM ${rest}`)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+  expect((await execute("EXPLAIN DELETE FROM root.apart WHERE v = 1")).points).toContain("Complete=false");
   expect((await execute("DELETE FROM root.long WHERE v = -127")).affected).toBe(3);
   expect((await execute("SELECT sum(v) AS total FROM root.long.d")).points).toEqual(["total=11997"]);
 });

@@ -108,6 +108,8 @@ export interface DeletionRecord extends DeletionStamp {
   readonly target: DeletionTarget;
   /** True once nothing of its effect remains. It then no longer limits the undoing of earlier deletions. */
   readonly isUndone?: true;
+  /** Set if an UNDO had to leave a part of it. Until it is undone, each UNDO of an overlapping deletion resumes it. */
+  readonly isUnfinished?: true;
   /** For a TTL change: set before expiry may delete points that the former TTLs would have kept. */
   readonly shortage?: Shortage;
   /** True once its user was dropped. A new user with the same name does not own it. */

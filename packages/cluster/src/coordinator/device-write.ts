@@ -55,6 +55,8 @@ export type PatternDeletion = ByAlias & {
         /** See the command `deleteData`. Requires the feature `emptiedDevices`. */
         readonly removesEmpty?: boolean | undefined;
         readonly times?: DeletedTimes;
+        /** The single rows, if `times` joins consecutive ones. Only these cover the points of earlier deletions. */
+        readonly exactTimes?: DeletedTimes | undefined;
         readonly tested?: TestedValues;
       }
   );

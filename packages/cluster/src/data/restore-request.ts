@@ -7,6 +7,8 @@ export interface RestoreRules {
   readonly ignored: readonly number[] | "all";
   /** Log indexes by number, for concurrent deletions that the group may have applied out of the list's order. */
   readonly indexes: readonly (readonly [number: number, index: number])[];
+  /** The deletions that an earlier UNDO has left unfinished. It has counted their superseded and covered points. */
+  readonly resumed?: readonly number[];
   /** The deletions whose matched series the requests list completely. */
   readonly resolved?: readonly number[];
   /** By number: series with lower ids are older than the deletion. */

@@ -116,7 +116,9 @@ export class RestoringWrite {
     const stale = candidates.filter(({ isStale }) => isStale);
     const payload = stale.length === 0 ? checked : this.#insertOf(current);
     if (payload !== undefined && effects !== undefined) await log.append(payload, effects, this.#deadline);
-    for (const { report } of current) addReport(this.#report, report);
+    const resumed = new Set(this.#request.resumed);
+    for (const { part, report } of current)
+      addReport(this.#report, resumed.has(part.number) ? { ...report, superseded: 0, covered: 0 } : report);
     return stale.map(({ part }) => part);
   }
 

@@ -1,21 +1,24 @@
 /*
  * The leader's part of a deletion by value. A query has chosen the rows some time ago, and a writer may have corrected
- * one of them since. Such a row must stay.
+ * one of them since. Such a row must stay, and so must a range of consecutive rows that has gained one.
  */
 
-import { type Deadline, Pacer, RingtideError } from "@ringtide/common";
+import { type Deadline, Pacer, RingtideError, splitPath } from "@ringtide/common";
 import {
   decodeCommand,
   decodeRanges,
   encodeCommand,
   encodeRanges,
+  isInRuns,
   type ReplicaStorage,
   rowChecksum,
+  type ScannedSeries,
+  type Series,
   type TimeRange,
 } from "@ringtide/engine";
-import { lowerBound, seriesTypeOf, timeAt } from "@ringtide/tsfile";
+import { isPresent, lowerBound, seriesTypeOf, timeAt } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
-import type { LeaderLog } from "./log-watch.ts";
+import { type LeaderLog, patternsOf } from "./log-watch.ts";
 
 interface RowDeletionHost {
   readonly storage: () => ReplicaStorage;
@@ -38,14 +41,14 @@ export async function deleteUnchangedRows(payload: Uint8Array, host: RowDeletion
   const rows = new Map(
     command.times.devices.map(({ device, ranges }) => [
       device,
-      decodeRanges(ranges).map((range) => ({ ...range, checksum: expected.next().value, isChanged: false })),
+      decodeRanges(ranges).map((range) => ({ ...range, checksum: expected.next().value, rows: 1, isChanged: false })),
     ]),
   );
   let isStale = false;
   const stopWatching = log.watch((spans) => {
     for (const { device, from, to } of spans)
       for (const row of rows.get(device) ?? []) {
-        if (row.from > to || row.from < from || row.isChanged) continue;
+        if (row.from > to || row.to < from || row.isChanged) continue;
         row.isChanged = true;
         isStale = true;
       }
@@ -55,16 +58,27 @@ export async function deleteUnchangedRows(payload: Uint8Array, host: RowDeletion
   try {
     await log.drain(deadline);
     const reader = new ChecksumReader(host.storage(), measurements, deadline);
+    const patterns = patternsOf(command);
+    const isDeleted = ({ id, device, measurement }: Series): boolean =>
+      (command.chosen === undefined || isInRuns(command.chosen, id)) &&
+      patterns.some((pattern) => pattern.matchesPrefixOf([...splitPath(device), measurement]));
     for (const [device, own] of rows) {
-      const current = await reader.read(device, own);
-      for (const [at, row] of own.entries()) row.isChanged ||= row.checksum !== current[at];
+      const single = own.filter(({ from, to }) => from === to);
+      const current = await reader.read(device, single);
+      for (const [at, row] of single.entries()) row.isChanged ||= row.checksum !== current[at];
+      for (const run of own.filter(({ from, to }) => from < to)) {
+        const found = await reader.readRun(device, run, isDeleted);
+        run.rows = found.rows;
+        run.isChanged ||= run.checksum !== found.checksum;
+      }
     }
     for (;;) {
       isStale = false;
-      const devices = Array.from(rows, ([device, own]) => ({
-        device,
-        ranges: encodeRanges(own.filter(({ isChanged }) => !isChanged)),
-      }));
+      const devices = Array.from(rows, ([device, own]) => {
+        const unchanged = own.filter(({ isChanged }) => !isChanged);
+        const count = unchanged.reduce((sum, range) => sum + range.rows, 0);
+        return { device, ranges: encodeRanges(unchanged), ...(count > unchanged.length && { rows: count }) };
+      });
       const times = { kind: "rows", devices: devices.filter(({ ranges }) => ranges !== "") } as const;
       try {
         return await propose(encodeCommand(request, { ...command, times, tested: undefined }, epoch), guarded);
@@ -92,13 +106,10 @@ class ChecksumReader {
 
   /** Returns the current checksum of each row, or none for a device of another group. */
   async read(device: string, rows: readonly TimeRange[]): Promise<readonly number[]> {
-    const { schema } = this.#storage;
-    const all = this.#measurements.map((name) => schema.find(device, name) ?? schema.findByAlias(device, name));
-    const scanned = all.flatMap((one) => (one ? [{ measurement: one.measurement, type: seriesTypeOf(one) }] : []));
+    const { scanned, positions } = this.#columnsOf(device, []);
     if (scanned.length === 0) return [];
-    const positions = all.map((one) => scanned.findIndex(({ measurement }) => measurement === one?.measurement));
     const withoutValues = rowChecksum(
-      all.map(() => undefined),
+      positions.map(() => undefined),
       0,
     );
     const checksums = rows.map(() => withoutValues);
@@ -138,6 +149,52 @@ class ChecksumReader {
       release();
     }
     return checksums;
+  }
+
+  /** Counts the rows in which a deleted series has a point, and adds up their checksums. */
+  async readRun(
+    device: string,
+    range: TimeRange,
+    isDeleted: (series: Series) => boolean,
+  ): Promise<{ readonly rows: number; readonly checksum: number }> {
+    const deleted = this.#storage.schema.ofDevice(device).filter(isDeleted);
+    const { scanned, positions } = this.#columnsOf(device, deleted);
+    const found = { rows: 0, checksum: 0 };
+    if (deleted.length === 0) return found;
+    const release = this.#storage.hold();
+    try {
+      const request = { devices: [device], seriesOf: () => scanned, range, signal: NEVER };
+      for await (const batch of this.#storage.scan(request)) {
+        await this.#pace();
+        if (batch.kind !== "rows") continue;
+        const { runs, columns } = batch;
+        const tested = positions.map((position) => columns[position]);
+        const own = columns.slice(0, deleted.length);
+        for (let run = 0; run < runs.count; run++)
+          for (let row = runs.from[run] as number; row < (runs.to[run] as number); row++) {
+            if (!own.some((column) => isPresent(column, row))) continue;
+            found.rows++;
+            found.checksum = (found.checksum + rowChecksum(tested, row)) >>> 0;
+          }
+      }
+    } finally {
+      release();
+    }
+    return found;
+  }
+
+  /** Returns the series to scan, beginning with `first`, and the position of each tested one, or -1. */
+  #columnsOf(
+    device: string,
+    first: readonly Series[],
+  ): { readonly scanned: readonly ScannedSeries[]; readonly positions: readonly number[] } {
+    const { schema } = this.#storage;
+    const tested = this.#measurements.map((name) => schema.find(device, name) ?? schema.findByAlias(device, name));
+    const all = [...first, ...tested.filter((one) => one !== undefined)];
+    const byName = new Map(all.map((one) => [one.measurement, seriesTypeOf(one)]));
+    const scanned = Array.from(byName, ([measurement, type]) => ({ measurement, type }));
+    const positions = tested.map((one) => scanned.findIndex(({ measurement }) => measurement === one?.measurement));
+    return { scanned, positions };
   }
 
   async #pace(): Promise<void> {

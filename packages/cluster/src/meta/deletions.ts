@@ -33,7 +33,8 @@ export const DELETION_COMMAND = v.variant("kind", [
   ofKind("changeUndoably", { stamp: DELETION_STAMP, command: STORAGE_GROUP_COMMAND }),
   /** Undoes the meta group's share of a dropped database or a TTL change. Its outcome counts databases or TTLs. */
   ofKind("restoreSettings", { number: INTEGER, defaultTtlMs: ifValid(v.optional(INTEGER)) }),
-  ofKind("markUndone", { numbers: listOf(INTEGER) }),
+  /** `unfinished` requires the feature `resumedUndo`. */
+  ofKind("markUndone", { numbers: listOf(INTEGER), unfinished: v.exactOptional(listOf(INTEGER)) }),
   ofKind("markShortage", { numbers: listOf(INTEGER), shortage: v.picklist(["disk", "series"]) }),
   ofKind("renewDeletion", { number: INTEGER, untilMs: INTEGER }),
   ofKind("expireDeletions", { nowMs: INTEGER }),
@@ -113,6 +114,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
         return this.#restoreSettings(command.number, command.defaultTtlMs);
       case "markUndone":
         for (const number of command.numbers) this.#update(number, () => ({ isUndone: true }));
+        for (const number of command.unfinished ?? []) this.#update(number, () => ({ isUnfinished: true }));
         return { ok: true, affected: 0 };
       case "markShortage":
         for (const number of command.numbers) this.#update(number, () => ({ shortage: command.shortage }));

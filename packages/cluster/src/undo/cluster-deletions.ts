@@ -19,7 +19,8 @@ import { type LowSpaceParts, lowSpaceNotes, requireMetaRoom } from "./low-space.
 import { purgeDeletions } from "./purge.ts";
 import { syncedTargets } from "./synced-deletions.ts";
 import { TrashCalls, type TrashCallsParts } from "./trash-calls.ts";
-import { type UndoRequest, type UndoResult, UndoRun, type UndoRunParts } from "./undo-run.ts";
+import { type UndoRequest, type UndoResult, type UndoRunParts, undoDeletions } from "./undo-run.ts";
+import { isUnfinished } from "./unfinished.ts";
 
 interface ClusterDeletionsParts extends TrashCallsParts, LowSpaceParts, UndoRunParts {
   readonly data: Pick<DataRouter, "delete">;
@@ -53,6 +54,7 @@ export interface DeletionState {
 const MAX_STATEMENT_LENGTH = 200;
 const MAX_PATTERN_BYTES = 1024 * 1024;
 const UNLISTED_RISK = "Undoing an earlier deletion may restore points that this one covers";
+const UNFINISHED = "undone except for what later statements cover, or what was rejected";
 const SHARE_IS_FULL = `the user's share of the list of deletions is full. ${UNLISTED_RISK}`;
 
 /** Executes the deletions of users so that they can be undone, and undoes them. */
@@ -218,7 +220,7 @@ export class ClusterDeletions {
       if (record.isSynced) return { record, state: "gone", reason: "only its source cluster can undo it" };
       if (record.keepMs === 0) return { record, state: "gone", reason: "undo_hours was 0" };
       const missing = record.target.kind === "ttl" ? 0 : countSlots(inventory.missingSlots(record.number, () => true));
-      if (missing === 0) return { record, state: "available", reason: undefined };
+      if (missing === 0) return { record, state: "available", reason: isUnfinished(record) ? UNFINISHED : undefined };
       if (missing === slotCount) return { record, state: "gone", reason: inventory.reason };
       return { record, state: "partial", reason: `${missing} of ${slotCount} slots are missing: ${inventory.reason}` };
     });
@@ -241,7 +243,7 @@ export class ClusterDeletions {
   }
 
   undo(request: UndoRequest): Promise<UndoResult> {
-    return new UndoRun(this.#parts, this.calls, request).run();
+    return undoDeletions(this.#parts, this.calls, request);
   }
 }
 
@@ -255,14 +257,12 @@ function targetOf(what: PatternDeletion, maxBytes: number): PatternTarget {
   const texts = what.patterns.map(({ loggedText }) => loggedText);
   const patterns = utf8Bytes(JSON.stringify(texts)).length > maxBytes ? [commonPrefix(what)] : texts;
   const common = { patterns, aliasesCount: what.aliasesCount === true, ...(what.filter && { filter: what.filter }) };
-  if (what.kind === "points")
-    return {
-      kind: "points",
-      ...common,
-      from: String(what.from),
-      to: String(what.to),
-      ...(what.times && { times: what.times }),
-    };
+  if (what.kind === "points") {
+    const { exactTimes } = what;
+    const isExact = exactTimes !== undefined && utf8Bytes(JSON.stringify(exactTimes)).length <= maxBytes / 2;
+    const times = isExact ? exactTimes : what.times;
+    return { kind: "points", ...common, from: String(what.from), to: String(what.to), ...(times && { times }) };
+  }
   return what.kind === "series"
     ? { kind: "series", ...common }
     : { kind: "template", ...common, template: what.template };

@@ -1,12 +1,22 @@
-import { asRingtideError, hasCode, isPrefixPath, type NodeId, RingtideError, sleep } from "@ringtide/common";
+import {
+  asRingtideError,
+  hasCode,
+  isPrefixPath,
+  type NodeId,
+  RingtideError,
+  sleep,
+  supports,
+  ttlTopOf,
+} from "@ringtide/common";
 import type { AppliedMark, DeletedPart, SlotRun } from "@ringtide/engine";
-import type { DeletionRecord } from "../base/deletion-record.ts";
+import type { ChangedTtl, DeletionRecord } from "../base/deletion-record.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRules } from "../data/restore-request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { countSlots, Inventory, type KnownFolder, shareSlots } from "./inventory.ts";
 import { MatchedSeries } from "./matched-series.ts";
 import { RestoreWriter } from "./restore-writer.ts";
 import type { TrashCalls, TrashCallsParts } from "./trash-calls.ts";
+import { interferenceTest, isUnfinished, unfinishedNear } from "./unfinished.ts";
 
 export interface UndoRunParts extends Pick<TrashCallsParts, "self" | "options" | "metaState" | "coordinator"> {
   readonly time: ClusterTime;
@@ -25,6 +35,8 @@ export interface UndoRequest {
 export interface UndoResult extends RestoreReport {
   /** The deletions of which some slots could not be restored. */
   readonly incomplete: readonly { readonly number: number; readonly slots: number; readonly reason: string }[];
+  /** The unfinished deletions that were undone together with the named ones. */
+  readonly resumed: readonly DeletionRecord[];
 }
 
 const SAVE_POLL_MS = 100;
@@ -35,8 +47,21 @@ const COPIES = 3;
 /** The nodes are asked for their free space after this many bytes at the latest, because others write too. */
 const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
 
-/** One execution of UNDO DELETION. It restores the newest deletion first, so that the newest value of a point wins. */
-export class UndoRun {
+/** Executes UNDO DELETION. It needs further passes only if concurrent statements undo overlapping deletions. */
+export async function undoDeletions(parts: UndoRunParts, calls: TrashCalls, request: UndoRequest): Promise<UndoResult> {
+  let run = new UndoRun(parts, calls, request, undefined);
+  let result = await run.run();
+  // The UNDO of a newer deletion starts after this pass, and so finds what the pass has left unfinished.
+  const lastNumber = parts.metaState.deletions.list.at(-1)?.number ?? 0;
+  while (run.wasOvertaken(lastNumber)) {
+    run = new UndoRun(parts, calls, request, result);
+    result = await run.run();
+  }
+  return result;
+}
+
+/** One pass of UNDO DELETION. It restores the newest deletion first, so that the newest value of a point wins. */
+class UndoRun {
   readonly #parts: UndoRunParts;
   readonly #calls: TrashCalls;
   readonly #request: UndoRequest;
@@ -45,6 +70,11 @@ export class UndoRun {
   readonly #numbers: ReadonlySet<number>;
   /** Fixed at the start. If a deletion stopped covering a point midway, an older value would win. */
   readonly #undone: readonly number[];
+  /** The deletions that were unfinished at the start. */
+  readonly #unfinished: readonly number[];
+  readonly #resumed: readonly DeletionRecord[];
+  /** The deletions whose points an earlier statement or pass has counted. */
+  readonly #counted: readonly number[];
   /** What could not be restored, by deletion. */
   readonly #gaps = new Map<number, { readonly slots: readonly SlotRun[]; readonly reason: string }>();
   readonly #matched: MatchedSeries;
@@ -52,12 +82,17 @@ export class UndoRun {
   #roomBytes = 0;
   #share = 0;
 
-  constructor(parts: UndoRunParts, calls: TrashCalls, request: UndoRequest) {
-    const records = request.records.toSorted((a, b) => b.number - a.number);
+  constructor(parts: UndoRunParts, calls: TrashCalls, request: UndoRequest, earlier: UndoResult | undefined) {
+    const { list } = parts.metaState.deletions;
+    this.#resumed = request.into === undefined ? unfinishedNear(request.records, list) : [];
+    const records = [...request.records, ...this.#resumed].sort((a, b) => b.number - a.number);
+    this.#counted = (earlier === undefined ? this.#resumed : records).map(({ number }) => number);
+    if (earlier !== undefined) addReport(this.#report, { ...earlier, rejected: 0, coveredBy: [], unfinished: [] });
     this.#parts = parts;
     this.#calls = calls;
     this.#matched = new MatchedSeries(parts, request.into === undefined ? records : []);
-    this.#undone = parts.metaState.deletions.list.flatMap(({ number, isUndone }) => (isUndone ? [number] : []));
+    this.#undone = list.flatMap(({ number, isUndone }) => (isUndone ? [number] : []));
+    this.#unfinished = list.filter(isUnfinished).map(({ number }) => number);
     this.#request = { ...request, records };
     this.#numbers = new Set(records.flatMap(({ number, target }) => (target.kind === "ttl" ? [] : [number])));
   }
@@ -67,12 +102,44 @@ export class UndoRun {
     await this.#renew();
     if (isInPlace) await this.#restoreSettings();
     if (this.#numbers.size > 0) await this.#restorePoints(await this.#savedTrash());
-    const unfinished = new Set([...this.#report.unfinished, ...this.#gaps.keys()]);
-    const numbers = Array.from(this.#numbers).filter((number) => !unfinished.has(number));
-    if (isInPlace && numbers.length > 0)
-      await this.#parts.coordinator.writeMeta(undefined, { kind: "markUndone", numbers });
+    if (isInPlace) await this.#recordOutcome();
     const incomplete = Array.from(this.#gaps, ([number, gap]) => ({ ...gap, number, slots: countSlots(gap.slots) }));
-    return { ...this.#report, incomplete };
+    return { ...this.#report, incomplete, resumed: this.#resumed };
+  }
+
+  async #recordOutcome(): Promise<void> {
+    const { metaState, coordinator } = this.#parts;
+    const { coveredBy } = this.#report;
+    const left = new Set([...this.#report.unfinished, ...this.#gaps.keys()]);
+    const numbers = Array.from(this.#numbers).filter((number) => !left.has(number));
+    const unfinished = supports(metaState, "resumedUndo") ? [...this.#report.unfinished] : [];
+    if (unfinished.length === 0) {
+      if (numbers.length > 0) await coordinator.writeMeta(undefined, { kind: "markUndone", numbers });
+      return;
+    }
+    // The covered points must stay in the trash for as long as the deletions that cover them can be undone.
+    const oldest = unfinished.reduce((a, b) => Math.min(a, b));
+    const untilMs = coveredBy.reduce((ms, number) => Math.max(ms, metaState.deletions.find(number)?.untilMs ?? 0), 0);
+    if (untilMs > 0) await coordinator.writeMeta(undefined, { kind: "renewDeletion", number: oldest, untilMs });
+    await coordinator.writeMeta(undefined, { kind: "markUndone", numbers, unfinished });
+  }
+
+  /**
+   * True if another statement has undone an overlapping deletion during this pass, so that each may have left points to
+   * the other. The one that records its outcome last sees both.
+   */
+  wasOvertaken(lastNumber: number): boolean {
+    const { records, into } = this.#request;
+    if (into !== undefined) return false;
+    const own = new Set(records.map(({ number }) => number));
+    const undone = new Set(this.#undone);
+    const unfinished = new Set(this.#unfinished);
+    const { list } = this.#parts.metaState.deletions;
+    const hasLeftPoints = list.some((record) => own.has(record.number) && isUnfinished(record));
+    return list
+      .filter(({ number }) => number <= lastNumber && !own.has(number) && !undone.has(number))
+      .filter((record) => (record.isUndone ? hasLeftPoints : isUnfinished(record) && !unfinished.has(record.number)))
+      .some(interferenceTest(records));
   }
 
   get #oldestNumber(): number {
@@ -91,15 +158,22 @@ export class UndoRun {
   async #restoreSettings(): Promise<void> {
     const { metaState, coordinator } = this.#parts;
     const { defaultTtlMs } = this.#parts.options;
-    const otherDrops = metaState.deletions.list.flatMap(({ number, target, isUndone }) =>
-      target.kind !== "database" || isUndone || this.#numbers.has(number) ? [] : [{ number, path: target.path }],
+    const own = new Set(this.#request.records.map(({ number }) => number));
+    const others = metaState.deletions.list.filter(
+      ({ number, target, isUndone }) => !("patterns" in target) && !isUndone && !own.has(number),
     );
     for (const { number, target } of this.#request.records) {
       this.#request.signal.throwIfAborted();
       if (target.kind !== "database" && target.kind !== "ttl") continue;
-      const later = otherDrops.filter((drop) => drop.number > number && isPrefixPath(drop.path, target.path));
-      if (later.length === 0) await coordinator.writeMeta(undefined, { kind: "restoreSettings", number, defaultTtlMs });
-      else addReport(this.#report, { coveredBy: later.map((drop) => drop.number), unfinished: [number] });
+      const changes = target.kind === "ttl" ? target.changes : [];
+      const later = others.filter((other) => other.number > number);
+      const covering = later.filter((other) => dropsPath(other, target.path) || repeatsChange(other, changes));
+      if (covering.length === 0)
+        await coordinator.writeMeta(undefined, { kind: "restoreSettings", number, defaultTtlMs });
+      const isLeft = target.kind === "ttl" ? !metaState.deletions.find(number)?.isUndone : covering.length > 0;
+      if (!isLeft) continue;
+      const coveredBy = [...covering, ...later.filter((other) => changesAgain(other, changes))];
+      addReport(this.#report, { coveredBy: Array.from(new Set(coveredBy), (one) => one.number), unfinished: [number] });
     }
   }
 
@@ -223,6 +297,7 @@ export class UndoRun {
       nextSeriesIds.set(number, Math.min(nextSeriesId, nextSeriesIds.get(number) ?? nextSeriesId));
     return {
       ignored: Array.from(ignored),
+      resumed: this.#counted,
       indexes: others.map(({ number, index }) => [number, index]),
       resolved: this.#matched.resolvedIn(folder.slots, inventory),
       nextSeriesIds: Array.from(nextSeriesIds),
@@ -300,6 +375,22 @@ export class UndoRun {
     }
     return roomBytes;
   }
+}
+
+function dropsPath({ target }: DeletionRecord, path: string): boolean {
+  return target.kind === "database" && isPrefixPath(target.path, path);
+}
+
+/** The meta group compares only values, and would take the TTL of the repetition for that of the earlier change. */
+function repeatsChange({ target }: DeletionRecord, changes: readonly ChangedTtl[]): boolean {
+  const isRepeated = ({ path, afterMs }: ChangedTtl): boolean =>
+    changes.some((change) => change.path === path && change.afterMs === afterMs);
+  return target.kind === "ttl" && target.changes.some(isRepeated);
+}
+
+function changesAgain({ target }: DeletionRecord, changes: readonly ChangedTtl[]): boolean {
+  const isChanged = ({ path }: ChangedTtl): boolean => changes.some((one) => ttlTopOf(one.path) === ttlTopOf(path));
+  return target.kind === "ttl" && target.changes.some(isChanged);
 }
 
 /** True for errors that concern one group, so that the others can still be restored. */

@@ -245,11 +245,12 @@ function deleteTimes(state: ReplicaState, { mark, ...entry }: Deleter, matched: 
   const rangesOf = rangeFinder(times);
   const affected = matched.filter(({ device }) => rangesOf(device.path).length > 0);
   if (mark !== undefined) state.marked.add(mark, entry.index, affected, false, state.schema.nextSeriesId);
+  const rowCounts = new Map(times.kind === "rows" ? times.devices.map(({ device, rows }) => [device, rows]) : []);
   let count = 0;
   for (const match of affected) {
     const ranges = rangesOf(match.device.path);
     for (const range of ranges) deleteData(state, entry, [match], range);
-    count += times.kind === "rows" ? ranges.length : match.ids.size;
+    count += times.kind === "rows" ? (rowCounts.get(match.device.path) ?? ranges.length) : match.ids.size;
   }
   return count;
 }

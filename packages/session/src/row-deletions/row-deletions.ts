@@ -1,7 +1,7 @@
 /* DELETE FROM with a condition on values, or with several time ranges. Both become range deletions under one number. */
 
 import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
-import { counted, listed, RingtideError, utf8Bytes } from "@ringtide/common";
+import { counted, listed, RingtideError, supports, utf8Bytes } from "@ringtide/common";
 import { type DeletedTimes, encodeRanges, type TimeRange } from "@ringtide/engine";
 import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query";
 import type { DeleteDataStatement, Expression, Statement } from "@ringtide/sql";
@@ -16,10 +16,11 @@ import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 import { type DeletionReach, patternsOf, refuseMissing } from "../writes.ts";
-import { MAX_RANGES, MAX_SERIES_RANGES, RowFinder } from "./find-rows.ts";
+import { withCountedPoints } from "./counted-points.ts";
+import { MAX_RANGES, MAX_ROWS, MAX_SERIES_RANGES, RowFinder } from "./find-rows.ts";
 
 type RowDeletion = DeleteDataStatement & { readonly rowCondition: Expression };
-type Outcome = Written & { readonly notes: readonly string[] };
+type Outcome = Written & { readonly notes: readonly string[]; readonly summary?: string };
 
 interface RowContext {
   readonly cluster: ClusterApi;
@@ -33,9 +34,11 @@ interface RowContext {
 
 /** The list of deletions stores the times, and has room for 4 MiB per user. */
 const MAX_TIMES_BYTES = 1024 * 1024;
+/** The list stores the time of each row up to this number, and otherwise the ranges of consecutive rows. */
+const MAX_EXACT_ROWS = 100_000;
 const MAX_LISTED = 5;
 const NEW_SYNTAX = "DELETE can test values or several time ranges";
-const TOO_MANY = `a statement can delete at most ${MAX_RANGES} rows or time ranges, and ${MAX_SERIES_RANGES} summed over its series. Narrow the path or the time, or delete a long period as one time range`;
+const TOO_MANY = `a statement can delete at most ${MAX_RANGES} time ranges or runs of consecutive rows, ${MAX_SERIES_RANGES} summed over its series, and ${MAX_ROWS} rows by value. Narrow the path or the time, or delete a long period as one time range`;
 
 export function isRowDeletion(statement: Statement): statement is RowDeletion {
   return statement.kind === "deleteData" && statement.rowCondition !== undefined;
@@ -51,7 +54,7 @@ export async function deleteRows(
   const ranges = timeRangesOf(statement.rowCondition, now);
   const outcome = await (ranges === undefined
     ? deleteByValue(statement, deleter, context)
-    : deleteRanges(statement, ranges, deleter, context));
+    : withCountedPoints(statement, context, () => deleteRanges(statement, ranges, deleter, context)));
   if (outcome.affected === 0) return outcome;
   const derived = await continuous.notesOnDeletion(session, patternsOf(statement.paths, session.dialect));
   return { ...outcome, notes: [...outcome.notes, ...derived] };
@@ -118,11 +121,8 @@ async function deleteByValue(
     ),
   );
   if (!found.isComplete) throw tooMany();
-  const byDevice = Map.groupBy(found.rows, ({ device }) => device);
-  const devices = Array.from(byDevice, ([device, rows]) => ({
-    device,
-    ranges: encodeRanges(rows.map(({ time }) => ({ from: time, to: time }))),
-  }));
+  const byDevice = new Map(found.matches.keys().map((device) => [device, found.rangesOf(device)]));
+  const devices = Array.from(byDevice, ([device, ranges]) => ({ device, ranges: encodeRanges(ranges) }));
   if (utf8Bytes(JSON.stringify(devices)).length > MAX_TIMES_BYTES)
     throw new RingtideError(
       "QUERY_TOO_LARGE",
@@ -131,32 +131,42 @@ async function deleteByValue(
   const { retry } = deleter.origin.request;
   let affected = 0;
   // A retry may find nothing because its first attempt took effect. The groups then repeat that attempt's outcome.
-  if (found.rows.length > 0 || retry) {
-    const rows = Array.from(byDevice.values()).flat();
-    const all = rows.length === 0 ? [0n] : rows.map(({ time }) => time);
+  if (found.rows > 0 || retry) {
+    const ranges = Array.from(byDevice.values()).flat();
+    const all = ranges.length === 0 ? [0n] : ranges.flatMap(({ from, to }) => [from, to]);
     const range = { from: all.reduce(earlier), to: all.reduce(later) };
-    const tested = { measurements: found.tested, checksums: rows.map(({ checksum }) => checksum) };
+    const tested = { measurements: found.tested, checksums: ranges.map(({ checksum }) => checksum) };
     const times: DeletedTimes = { kind: "rows", devices };
     affected = await deleter.delete(
-      { kind: "points", patterns, ...range, times, tested, aliasesCount, filter },
+      { kind: "points", patterns, ...range, times, exactTimes: exactTimesOf(found), tested, aliasesCount, filter },
       () => undefined,
     );
   }
-  const summary = retry ? `deleted ${counted(affected, "row")}` : summaryOf(found, affected);
-  const kept = found.rows.length - affected;
+  const summary = `deleted ${counted(affected, "row")}`;
+  const details = retry ? summary : summaryOf(found, affected);
+  const kept = found.rows - affected;
   const changes =
     kept > 0
       ? [
           `warning: kept ${counted(kept, "row")} that other statements may have changed meanwhile: run the statement again`,
         ]
       : [];
-  return { affected, redirect: undefined, notes: [summary, ...changes, ...found.notes] };
+  return { affected, redirect: undefined, summary, notes: [details, ...changes, ...found.notes] };
+}
+
+function exactTimesOf({ hasRuns, rows, matches }: RowFinder): DeletedTimes | undefined {
+  if (!hasRuns || rows > MAX_EXACT_ROWS) return undefined;
+  const devices = Array.from(matches, ([device, { times }]) => ({
+    device,
+    ranges: encodeRanges(times.map((time) => ({ from: time, to: time }))),
+  }));
+  return { kind: "rows", devices };
 }
 
 function summaryOf({ rows, points, measurements }: RowFinder, affected: number): string {
-  if (rows.length === 0) return "no row matches the condition, so nothing was deleted";
+  if (rows === 0) return "no row matches the condition, so nothing was deleted";
   const deleted = `deleted ${counted(affected, "row")}`;
-  if (affected !== rows.length) return deleted;
+  if (affected !== rows) return deleted;
   return `${deleted} with ${counted(points, "point")} of ${listed(Array.from(measurements), MAX_LISTED)}`;
 }
 
@@ -180,7 +190,7 @@ export async function explainRows(
     const onTags = (await query.open(statement, {})).notes ?? [];
     const found = await findRows(deletion, query, context, () => undefined);
     const rows = showRows(
-      ["Devices", DataType.INT64, [BigInt(new Set(found.rows.map(({ device }) => device)).size)]],
+      ["Devices", DataType.INT64, [BigInt(found.matches.size)]],
       ["Series", DataType.INT64, [BigInt(found.series.size)]],
       ["Points", DataType.INT64, [BigInt(found.points)]],
       ["Complete", DataType.BOOLEAN, [found.isComplete]],
@@ -198,14 +208,14 @@ export async function explainRows(
 async function findRows(
   statement: RowDeletion,
   query: WorkingQuery,
-  { guard, session, request }: RowContext,
+  { cluster, guard, session, request }: RowContext,
   onNoSeries: () => void,
 ): Promise<RowFinder> {
-  const matched = await query.askVisible((cluster) =>
-    findDeletedSeries(statement, MAX_SERIES_RANGES, cluster, query.options),
+  const matched = await query.askVisible((view) =>
+    findDeletedSeries(statement, MAX_SERIES_RANGES, view, query.options),
   );
   if (matched.length === 0) onNoSeries();
-  const finder = new RowFinder(query, statement.rowCondition, matched);
+  const finder = new RowFinder(query, statement.rowCondition, matched, supports(cluster.metaState, "deletedRuns"));
   await finder.find(async (paths) => await guard.require(session.principal, on("READ_TIMESERIES", paths), request.sql));
   return finder;
 }

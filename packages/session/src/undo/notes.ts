@@ -30,6 +30,10 @@ export function notesOnPoints(
     notes.push(
       "there were no points to restore. If points are missing, an earlier deletion may have removed them: see SHOW DELETIONS",
     );
+  if (report.resumed.length > 0) {
+    const numbers = report.resumed.map(({ number }) => String(number));
+    notes.push(`this also continued the unfinished undo of deletion ${listed(numbers, MAX_LISTED)}`);
+  }
   if (report.rejected > 0) {
     const number = report.unfinished.length === 1 ? report.unfinished[0] : "<number>";
     notes.push(`to restore the rejected points under an unused path, run UNDO DELETION ${number} INTO root.<name>`);
@@ -68,9 +72,7 @@ export function notesOnCluster(records: readonly DeletionRecord[], metaState: Me
   const notes = all.slice(0, MAX_LISTED);
   if (all.length > MAX_LISTED) notes.push(`${all.length - MAX_LISTED} more notes on TTLs and settings are omitted`);
   if (metaState.feeds.length > 0 && records.some(({ target }) => target.kind !== "ttl"))
-    notes.push(
-      "sync targets and exports receive the restored points. Deleted rows that only they had, such as expired ones, do not return",
-    );
+    notes.push("sync targets and exports receive the restored points. Deleted rows that only they had do not return");
   if (metaState.continuousQueries.length > 0)
     notes.push(
       "continuous queries do not recompute past windows. If they missed these points, run their SELECT INTO for that time range",
