@@ -133,7 +133,12 @@ export class Result implements AsyncIterable<Row> {
     return this.#reader.done?.losses?.notes ?? this.#firstLosses;
   }
 
-  /** The number of rows written, for statements that write. */
+  /** With `wantsSummary`: what a statement without rows has done, such as "deleted 240 points from 2 series", or "". */
+  get summary(): string {
+    return this.#reader.done?.summary ?? "";
+  }
+
+  /** The number of rows written or deleted by value. Other deletions of points count their matching series. */
   get affected(): number {
     return this.#reader.done?.affected ?? 0;
   }

@@ -34,6 +34,8 @@ export interface ExecuteOptions {
   readonly consistency?: "strong" | "mid" | "weak";
   /** Makes a query note the retention policies that it omits, even if none of them is the default. */
   readonly namesOmittedPolicies?: boolean;
+  /** Asks for `Result.summary`. A deletion of points then counts them first, for up to two seconds. */
+  readonly wantsSummary?: boolean;
 }
 
 /** `timeoutMs` applies to each query. */
@@ -226,6 +228,7 @@ export class Session {
       takesDeviceRuns: true,
       takesHints: true,
       namesOmittedPolicies: options.namesOmittedPolicies ?? false,
+      wantsSummary: options.wantsSummary ?? false,
       ...last.request,
     });
     const late = new AbortController();

@@ -73,6 +73,7 @@ export async function runStatement(
     const result = await session
       .execute(sql, {
         signal: reading,
+        wantsSummary: options.chatty,
         ...(timeoutMs === 0 ? {} : { timeoutMs }),
         ...(consistency === undefined ? {} : { consistency }),
       })
@@ -125,7 +126,7 @@ function hintOf({ code, details }: RingtideError): string {
 
 function summary(result: Result, rows: number): string {
   if (result.columns.length > 0) return `${rows} ${rows === 1 ? "row" : "rows"}`;
-  return `ok, ${result.affected} affected`;
+  return result.summary === "" ? "ok" : `ok, ${result.summary}`;
 }
 
 function elapsed(startedMs: number): string {

@@ -168,7 +168,7 @@ describe("table", () => {
     expect(empty.rest).toMatch(/^0 rows, /);
     const written = await print("INSERT INTO root.t.c(time, s) VALUES (1, 2), (2, 3)", "table");
     expect(written.answers).toBe("");
-    expect(written.rest).toMatch(/^ok, 2 affected, /);
+    expect(written.rest).toMatch(/^ok, wrote 2 rows, /);
   });
 
   it("puts values below each other when the terminal is too narrow", async () => {

@@ -68,7 +68,7 @@ it.runIf(hasTerminal)("the shell works normally after the password prompt", asyn
   terminal.type(`${PASSWORD}\r`);
   await terminal.sees("ringtide> ");
   terminal.type("FLUSH;\r");
-  await terminal.sees("ok, 0 affected");
+  await terminal.sees("ok, ");
   terminal.type("exit\r");
   expect(await terminal.ended()).toBe(0);
   expect(node.statements).toContain("FLUSH");

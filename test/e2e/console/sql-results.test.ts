@@ -64,7 +64,7 @@ describe.skipIf(!hasChromium)("results on the SQL page", () => {
     await run(page, insertAt(1, "1") + insertAt(2, "'text'") + insertAt(3, "3"), "Run all");
     await page.getByText("The script stopped at statement 2 of 3").waitFor();
     await page.getByLabel("Statement").selectOption({ index: 0 });
-    await finished(page, "Done, 1 affected");
+    await finished(page, "Done, wrote 1 row");
     await run(page, `${insertAt(4, "4")}SELECT count(s) FROM root.script.d`);
     await expect.poll(() => cells(page)).toEqual(["1"]);
     await write(page, "SELECT s FROM root.few.d1 LIMIT 2");

@@ -210,10 +210,12 @@ describe("a result", () => {
     await eventually("the group knows the TTL", async () => (await post(insert)).headers.has("ringtide-notes"));
     const response = await post(insert);
     expect([response.headers.get("ringtide-affected"), await response.text()]).toEqual(["1", ""]);
+    expect(response.headers.get("ringtide-summary")).toBe("wrote 1 row");
     expect(notesOf(response)).toEqual([expect.stringContaining("TTL")]);
     expect(linesOf(await run(insert, "format=json")).at(-1)).toEqual({
       rows: 0,
       affected: 1,
+      summary: "wrote 1 row",
       notes: [expect.stringContaining("TTL")],
     });
   });

@@ -15,6 +15,8 @@ export interface Summary {
   readonly rows: number;
   /** Only for a statement without a result set. */
   readonly affected?: number;
+  /** The count in words, with its unit. */
+  readonly summary?: string;
   readonly notes: readonly string[];
 }
 

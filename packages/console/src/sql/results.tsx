@@ -8,7 +8,7 @@ import { hasTimeAxis } from "../plot/result-bars.ts";
 import { ResultPlot } from "../plot/result-plot.tsx";
 import { useWindows } from "../plot/windows.ts";
 import { Download } from "../ui/download.tsx";
-import { bytesText, counted, countText, durationText, sentence } from "../ui/format.ts";
+import { bytesText, counted, durationText, sentence } from "../ui/format.ts";
 import { Choice, Empty, Loading, Notes, Notice } from "../ui/parts.tsx";
 import { Grid } from "./grid.tsx";
 import { withoutPasswords } from "./passwords.ts";
@@ -46,7 +46,8 @@ interface PlotProps extends StepProps {
 
 function outcomeOf({ state, count, summary }: Result): string {
   const rows = counted(count, "row");
-  if (state === "done") return summary?.affected === undefined ? rows : `Done, ${countText(summary.affected)} affected`;
+  if (state === "done" && summary?.affected === undefined) return rows;
+  if (state === "done") return summary?.summary === undefined ? "Done" : `Done, ${summary.summary}`;
   if (state === "capped") return `First ${rows}`;
   return `${{ running: "Running", stopped: "Stopped", failed: "Failed" }[state]}${count > 0 ? ` after ${rows}` : ""}`;
 }

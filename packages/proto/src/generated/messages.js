@@ -752,6 +752,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.takesDeviceRuns = false;
             ExecuteRequest.prototype.takesHints = false;
             ExecuteRequest.prototype.namesOmittedPolicies = false;
+            ExecuteRequest.prototype.wantsSummary = false;
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -790,6 +791,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(112).bool(message.takesHints);
                 if (message.namesOmittedPolicies != null && $Object.hasOwnProperty.call(message, "namesOmittedPolicies") && message.namesOmittedPolicies !== false)
                     writer.uint32(120).bool(message.namesOmittedPolicies);
+                if (message.wantsSummary != null && $Object.hasOwnProperty.call(message, "wantsSummary") && message.wantsSummary !== false)
+                    writer.uint32(128).bool(message.wantsSummary);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -956,6 +959,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.namesOmittedPolicies = value;
                             else
                                 delete message.namesOmittedPolicies;
+                            continue;
+                        }
+                    case 16: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.wantsSummary = value;
+                            else
+                                delete message.wantsSummary;
                             continue;
                         }
                     }
@@ -1519,6 +1531,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteDone.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ExecuteDone.prototype.notes = $util.emptyArray;
             ExecuteDone.prototype.losses = null;
+            ExecuteDone.prototype.summary = "";
 
             ExecuteDone.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1542,6 +1555,8 @@ export const ringtide = $root.ringtide = (() => {
                         writer.uint32(50).string(message.notes[i]);
                 if (message.losses != null && $Object.hasOwnProperty.call(message, "losses"))
                     $root.ringtide.v1.Losses.encode(message.losses, writer.uint32(58).fork(), _depth + 1).ldelim();
+                if (message.summary != null && $Object.hasOwnProperty.call(message, "summary") && message.summary !== "")
+                    writer.uint32(66).string(message.summary);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1629,6 +1644,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (wireType !== 2)
                                 break;
                             message.losses = $root.ringtide.v1.Losses.decode(reader, reader.size(), $undefined, _depth + 1, message.losses);
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.summary = value;
+                            else
+                                delete message.summary;
                             continue;
                         }
                     }

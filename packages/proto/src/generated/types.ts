@@ -91,6 +91,8 @@ export interface ExecuteRequest {
   readonly takesHints: boolean;
   /** The notes of a query name the retention policies that it omits, even if none of them is the default. */
   readonly namesOmittedPolicies: boolean;
+  /** Asks for `summary` in ExecuteDone. A deletion of points then counts them first, for up to two seconds. */
+  readonly wantsSummary: boolean;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
@@ -146,6 +148,7 @@ export const LastNames: MessageType<LastNames> = messageType("LastNames", ringti
 
 export interface ExecuteDone {
   readonly rows: number;
+  /** Counts rows for INSERT and a deletion by value, and matching series for other deletions of points. */
   readonly affected: number;
   /** Which replica served a read: "leader", "local", ... */
   readonly served: string;
@@ -157,6 +160,8 @@ export interface ExecuteDone {
   readonly notes: readonly string[];
   /** All losses, including those of the header. */
   readonly losses: Losses | null;
+  /** For people: the count with its unit, such as "deleted 240 points from 2 series". Empty if there is nothing to count. */
+  readonly summary: string;
 }
 export const ExecuteDone: MessageType<ExecuteDone> = messageType("ExecuteDone", ringtide.v1["ExecuteDone"] as never);
 

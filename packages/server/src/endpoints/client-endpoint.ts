@@ -35,6 +35,7 @@ import {
   type Session,
   type SessionService,
   type StatementResult,
+  summaryOfStatement,
   withEarlierTypes,
 } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
@@ -222,7 +223,10 @@ async function* execute(
     });
     const redirect = redirectTo(cluster, result.redirect);
     const { affected, expired } = result;
-    yield encodeMessage(ExecuteResponse, { done: { rows: 0, affected, expired: expired?.rows, served: "", redirect } });
+    const summary = request.wantsSummary ? summaryOfStatement(statement, result) : undefined;
+    yield encodeMessage(ExecuteResponse, {
+      done: { rows: 0, affected, summary, expired: expired?.rows, served: "", redirect },
+    });
   } catch (error) {
     calls.failed(error);
     throw asClientError(error);
@@ -245,6 +249,7 @@ async function parseAndPerform(
     takesPoints: request.takesLastPoints && request.knowsLaterTypes,
     mixesDevices: request.takesDeviceRuns,
     takesHints: request.takesHints,
+    takesSummary: request.wantsSummary,
     namesOmittedPolicies: request.namesOmittedPolicies,
     signal,
   });

@@ -15,6 +15,8 @@ interface Summary {
   readonly rows: number;
   /** Only for a statement without a result set. */
   readonly affected: number | undefined;
+  /** The count in words, with its unit. */
+  readonly summary?: string | undefined;
   readonly notes: readonly string[];
 }
 

@@ -42,6 +42,7 @@ const SQL_RESPONSES: Part = {
       "Ringtide-Notes": { description: "A JSON array of notes. Later notes are in a trailer.", schema: TEXT },
       "Ringtide-Inexact": { description: "Set if mixed types cost series or digits. May be a trailer.", schema: TEXT },
       "Ringtide-Affected": { description: "Set for a statement without a result set.", schema: { type: "integer" } },
+      "Ringtide-Summary": { description: "What such a statement has done, with the unit of its count.", schema: TEXT },
     },
     content: { ...content("text/csv"), ...content("application/x-ndjson"), [WORKBOOK_TYPE]: {} },
   },

@@ -13,6 +13,8 @@ const PIECE_CHARACTERS = 64 * 1024;
 const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 
 export interface ResponseParts {
+  /** See `summaryOfStatement`. */
+  readonly summary?: string | undefined;
   readonly clock: Clock;
   readonly style: ResultStyle;
   /** False if the client asked for a read from any replica. */
@@ -42,13 +44,15 @@ export function inexactHeader({ rows }: RowsResult): Readonly<Record<string, str
 export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
   if (result.kind === "done") {
     const { affected, notes = [] } = result;
+    const { summary } = parts;
     const format = formatOf({ columns: [], hasTime: false }, parts.style);
     const headers = {
       "content-type": format.contentType,
       "ringtide-affected": String(affected),
+      ...(summary !== undefined && { "ringtide-summary": summary }),
       ...notesHeader(notes),
     };
-    return { status: 200, headers, body: format.head + format.end({ rows: 0, affected, notes }) };
+    return { status: 200, headers, body: format.head + format.end({ rows: 0, affected, summary, notes }) };
   }
   const { rows } = result;
   const format = formatOf(shapeOf(result), parts.style);

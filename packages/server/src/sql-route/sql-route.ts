@@ -1,6 +1,12 @@
 import { RingtideError, randomId } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
-import { type Caller, changesNothing, type EndpointHost, type StatementResult } from "@ringtide/session";
+import {
+  type Caller,
+  changesNothing,
+  type EndpointHost,
+  type StatementResult,
+  summaryOfStatement,
+} from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
 import { readRequest, type SqlRequest } from "./request.ts";
@@ -81,6 +87,7 @@ export class SqlRoute implements UserRoute<Caller> {
         consistency,
         mixesDevices: true,
         takesHints: true,
+        takesSummary: true,
         signal,
       };
       const result = await sessions.perform(session, statement, how);
@@ -88,6 +95,7 @@ export class SqlRoute implements UserRoute<Caller> {
       const parts: ResponseParts = {
         clock,
         style: { ...asked, zone: session.zone, precision: cluster.record.precision },
+        summary: summaryOfStatement(statement, result),
         notesFallback: consistency !== "weak",
         onLateError: (error) => this.#countFailed(error, request),
       };

@@ -6,6 +6,7 @@ import { type DeletionStatement, fixTime } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { needsToCopy, needsToDelete, needsToQuery, on, type StatementOf } from "../access/needs.ts";
 import { notesOnExpiredRows, notesOnKeptRows, notesOnPurge } from "../copy-notes.ts";
+import { withCountedPoints } from "../row-deletions/counted-points.ts";
 import { deleteRows, explainRows, isRowDeletion } from "../row-deletions/row-deletions.ts";
 import { copyWithTags } from "../tags/copy-tags.ts";
 import { withReach } from "../tags/tag-deletions.ts";
@@ -84,7 +85,14 @@ export const DATA_STATEMENTS = {
       withReach(statement, execution, (reach) =>
         isRowDeletion(statement)
           ? deleteRows({ ...statement, ...reach }, deleter, execution)
-          : execution.writes.deleteData(deleter, { ...statement, ...reach }, execution.now, execution.session.dialect),
+          : withCountedPoints(statement, execution, () =>
+              execution.writes.deleteData(
+                deleter,
+                { ...statement, ...reach },
+                execution.now,
+                execution.session.dialect,
+              ),
+            ),
       ),
     ),
   },

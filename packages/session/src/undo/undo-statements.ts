@@ -112,9 +112,12 @@ export class UndoStatements {
       throw new RingtideError("SQL_SEMANTIC", "a TTL change has no points to copy: undo it without INTO");
     if (into !== undefined) await this.#createDatabase(into, context);
     const result = await this.#run(records, into, context);
+    // Problems name paths, and another user may have begun the resumed deletions' undo.
+    const own = result.resumed.filter((record) => this.#missing(session, [record], undefined) === undefined);
+    const shown = own.length === result.resumed.length ? result : { ...result, problems: [] };
     const notes = [
-      ...notesOnPoints(records, result, cluster.metaState),
-      ...(into === undefined ? notesOnCluster(records, cluster.metaState) : []),
+      ...notesOnPoints(records, shown, cluster.metaState),
+      ...(into === undefined ? notesOnCluster([...records, ...own], cluster.metaState) : []),
     ];
     // A deletion that failed or was undone before has nothing left to restore in place.
     const finished = new Set(records.flatMap(({ number, isUndone }) => (isUndone && into === undefined ? number : [])));
@@ -134,7 +137,8 @@ export class UndoStatements {
       ["Series", INT64, [BigInt(result.series)]],
     );
     // Some calls of IoTDB clients return only a status.
-    return { ...rows, notes: session.dialect.name === "ringtide" ? notes : [summaryOf(result), ...notes] };
+    const takesSummary = request.takesSummary === true || session.dialect.name !== "ringtide";
+    return { ...rows, notes: takesSummary ? [summaryOf(result), ...notes] : notes };
   }
 
   /** Like UNDO, it runs as a listed query without a deadline. Returns the number of deletions that were listed. */

@@ -193,8 +193,8 @@ export function terminalCases(shared: () => Shared): void {
       }
       expect(await pointsBelow(shared(), "root.del")).toBe(4);
       terminal.type("delete from root.del.a.m; delete from root.del where time < 1;\r");
-      await terminal.sees("ok, 2 affected");
-      expect(await terminal.sees("ok, 4 affected")).not.toContain("Continue?");
+      await terminal.sees("ok, deleted 2 points from 2 series");
+      expect(await terminal.sees("ok, deleted 0 points from 4 series")).not.toContain("Continue?");
       await session.execute("INSERT INTO root.del.a.m(time, x) VALUES (1, 1)");
       terminal.type("delete timeseries root.del.*;\r");
       await terminal.sees(
@@ -207,7 +207,7 @@ export function terminalCases(shared: () => Shared): void {
       terminal.type(pasted("delete from root.del;\ny\n"));
       await terminal.sees("Continue? [y/N] ");
       terminal.type("y\r");
-      await terminal.sees("ok, 4 affected");
+      await terminal.sees("ok, deleted 3 points from 4 series");
       await terminal.sees(`${PROMPT}y`);
       await terminal.sees(MORE);
       terminal.type(CTRL_C);
@@ -221,7 +221,7 @@ export function terminalCases(shared: () => Shared): void {
       await terminal.sees("this terminal does not send UTF-8");
       await terminal.sees(PROMPT);
       terminal.type("INSERT INTO root.typed(time, größe) VALUES (1, 1);\r");
-      await terminal.sees("ok, 1 affected");
+      await terminal.sees("ok, wrote 1 row");
       await terminal.sees(PROMPT);
       expect(await seriesBelow(shared(), "root.typed")).toEqual(["root.typed.größe"]);
     });
