@@ -145,6 +145,8 @@ function compared(sign: Sign, inputs: readonly Expression[], row: Row): boolean 
   // JavaScript compares numbers with bigints exactly.
   const [isLess, isGreater] = [one < other, one > other];
   const isEqual = !isLess && !isGreater && !Number.isNaN(one) && !Number.isNaN(other);
+  const isTestForNaN = (sign === "=" || sign === "!=") && (isConstant(left) || isConstant(right));
+  if (isTestForNaN && Number.isNaN(one) && Number.isNaN(other)) return sign === "=";
   const answers = { "<": isLess, "<=": isLess || isEqual, ">": isGreater, ">=": isGreater || isEqual, "=": isEqual };
   return sign === "!=" ? !isEqual : answers[sign];
 }
