@@ -23,6 +23,10 @@ import { findDevices, type LastSeries, namedSeriesOf } from "./selection.ts";
 import { cachedLastSeries, cacheLastSeries, resolveLastSeries } from "./series-list.ts";
 
 const ROWS_PER_BATCH = 1024;
+/** Rows with long texts are sent earlier, when their `sizeBytes` reach this. */
+const BATCH_BYTES = 4 * 1024 * 1024;
+/** One request keeps this many UTF-16 code units of texts. Further devices are read again when their rows are due. */
+const MAX_HELD_UNITS = 4 * 1024 * 1024;
 /** The series are listed only if the query's memory has this much for each. */
 const LISTED_SERIES_BYTES = 1024;
 /** After this time, rows are sent as they are found, because the coordinator gives up on a silent replica. */
@@ -69,17 +73,26 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
   const filter = compileTimeFilter(fragment);
   let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
   let found = new Found();
+  const takeRows = (): Iterable<Uint8Array> => {
+    const rows = rowsOf(found, fragment);
+    found = new Found();
+    roomBytes = 0;
+    return rows;
+  };
   const silentUntilMs = pacer.elapsedMs + MAX_SILENT_MS;
   for (const part of partsOf(all.devices)) {
     if (pacer.isDue) await pacer.pace();
-    const points = await lastPoints(context, part, filter);
-    for (const [at, point] of points.entries())
-      if (point !== undefined) found.add(part.series[at] as ResolvedSeries, point);
+    const { points, alone } = await lastPoints(context, part, filter);
+    for (let at = 0; at < points.length; at++) {
+      const series = part.series[at] as ResolvedSeries;
+      if (alone.size > 0 && alone.delete(series.device)) await readAlone(context, part, series.device, filter, points);
+      const point = points[at];
+      points[at] = undefined;
+      if (point !== undefined) found.add(series, point);
+      if (found.sizeBytes > BATCH_BYTES && found.sizeBytes > roomBytes) yield* takeRows();
+    }
     if (pacer.elapsedMs > silentUntilMs) roomBytes = 0;
-    if (found.sizeBytes <= roomBytes || found.points.length < ROWS_PER_BATCH) continue;
-    yield* rowsOf(found, fragment);
-    found = new Found();
-    roomBytes = 0;
+    if (found.sizeBytes > roomBytes && found.points.length >= ROWS_PER_BATCH) yield* takeRows();
   }
   if (found.points.length === 0) return;
   if (found.sizeBytes > roomBytes) {
@@ -130,26 +143,42 @@ function partsOf(runs: LastSeries["devices"]): readonly SeriesPart[] {
   return parts;
 }
 
+/** `alone` has the devices whose last points do not pass, or are too large to hold. */
 async function lastPoints(
   context: ReplicaContext,
   { series, devices, stored, positions }: SeriesPart,
   filter: RowMask | undefined,
-): Promise<readonly (Point | undefined)[]> {
+): Promise<{ readonly points: (Point | undefined)[]; readonly alone: Set<string> }> {
   const { reader, fragment, signal } = context;
   const { range } = fragment;
   const points = new Array<Point | undefined>(series.length);
-  const failing = new Set<number>();
+  const alone = new Set<string>();
+  let units = 0;
   const seriesOf = (device: number) => stored[device] as readonly ScannedSeries[];
   const point: LastVisitor["point"] = (device, at, time, value) => {
-    if (passes(time, range, filter)) points[positions[device]?.[at] as number] = { time, value };
-    else failing.add(device);
+    const fits = typeof value !== "string" || units + value.length <= MAX_HELD_UNITS;
+    if (!fits || !passes(time, range, filter)) {
+      alone.add(devices[device] as string);
+      return;
+    }
+    if (typeof value === "string") units += value.length;
+    points[positions[device]?.[at] as number] = { time, value };
   };
   await reader.last({ devices, seriesOf, range, signal }, { point });
-  for (const device of failing) {
-    const passing = await lastPassing(context, devices[device] as string, seriesOf(device), filter);
-    for (const [at, one] of passing.entries()) points[positions[device]?.[at] as number] = one;
-  }
-  return points;
+  return { points, alone };
+}
+
+/** Replaces all points of one device. */
+async function readAlone(
+  context: ReplicaContext,
+  { devices, stored, positions }: SeriesPart,
+  path: string,
+  filter: RowMask | undefined,
+  points: (Point | undefined)[],
+): Promise<void> {
+  const device = devices.indexOf(path);
+  const passing = await lastPassing(context, path, stored[device] as readonly ScannedSeries[], filter);
+  for (const [at, one] of passing.entries()) points[positions[device]?.[at] as number] = one;
 }
 
 /** Series without a point have no row, so cached names are valid only while the same series have points. */
