@@ -125,7 +125,11 @@ class RepairRun {
       this.#crashes.plan = "no step";
       await this.group.truncateLogs();
       this.#crashes.plan = plan;
-    } else await this.#heals();
+    } else {
+      const hasHealed = await this.#heals();
+      // The cluster refuses a replacement while a repair may need the old node.
+      if (outage === "replaced" && !hasHealed && this.#faults.conditions.includes("damaged")) await this.#recover();
+    }
     this.#note(`node ${outage}`);
     for (const node of this.#down) {
       if (outage === "replaced") {
