@@ -8,6 +8,7 @@ import { choosePorts } from "./ports.ts";
 import { endNode, isNodeRunning } from "./processes.ts";
 import { waitReady } from "./readiness.ts";
 import {
+  allNodesOf,
   firstOf,
   type LocalClusterState,
   type LocalNode,
@@ -29,7 +30,7 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
   const found = requireState(resolve(directory));
   const first = firstOf(found);
   const number = first.lastNumber + 1;
-  const taken = found.nodes
+  const taken = allNodesOf(found)
     .flatMap(({ meta, iotdb = meta, sync = meta, influx = meta, mqtt = meta }) => [meta, iotdb, sync, influx, mqtt])
     .map((at) => Number(portOf(at)));
   const [ports] = await choosePorts(1, undefined, taken);
@@ -62,7 +63,7 @@ export async function removeNode(
   note: (text: string) => void = () => undefined,
 ): Promise<LocalClusterState> {
   const found = requireState(resolve(directory));
-  const node = nodeOf(found, number);
+  const node = found.departed?.find((other) => other.number === number) ?? nodeOf(found, number);
   const rest = found.nodes.filter((other) => other !== node);
   const { host, port: metaPort } = parseAddress(node.meta);
   const ask = parseAddress((rest.find(isNodeRunning) ?? node).rpc);
@@ -76,7 +77,8 @@ export async function removeNode(
   await ended(requireState(found.directory).nodes.find((other) => other.number === number) ?? node);
   const current = requireState(found.directory);
   const nodes = current.nodes.filter((other) => other.number !== number);
-  const state = { ...current, nodes, first: firstOf(current) };
+  const departed = current.departed?.filter((other) => other.number !== number);
+  const state = { ...current, nodes, first: firstOf(current), ...(departed && { departed }) };
   writeState(state);
   removeNodeDirectory(found.directory, number);
   await settled(state, ({ nodes }) => nodes.every((other) => other.metaPort !== metaPort));

@@ -1,12 +1,15 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
+import { parseAddress } from "@ringtide/client";
 import { RingtideError } from "@ringtide/common";
-import { absolutePath, createDisk, retrySync } from "@ringtide/common/node";
+import { absolutePath, createDisk, directoryFlag, retrySync } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
+import { statusOf } from "./owner-connection.ts";
 import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
 import { endNode, isNodeRunning, readLog, spawnNode } from "./processes.ts";
 import { groupsWithoutMajority, waitReady } from "./readiness.ts";
 import {
+  allNodesOf,
   firstOf,
   type LocalClusterState,
   type LocalNode,
@@ -37,6 +40,8 @@ export interface StartOptions {
   readonly madeBy?: "quickstart";
   /** Called before any node starts. */
   readonly prepare?: (state: LocalClusterState) => Promise<void>;
+  /** Told about each node that can no longer run, because the cluster has removed or fenced it. */
+  readonly note?: (text: string) => void;
 }
 
 const DEFAULT_NODES = 3;
@@ -48,46 +53,108 @@ export const READY_MS = 90_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
 
+/* What the log of a node says when it exits. */
+const REMOVED = /^(NODE_REMOVED: |this node was removed)/m;
+const FENCED = /^NODE_REMOVED: (.* is fenced: .*)$/m;
+const EMPTIED = /^ALREADY_FORMED: /m;
+
 /**
  * Starts a new cluster in the directory, or the stopped nodes of an existing one, and waits until all nodes serve. On
- * failure, kills only the nodes that this call started.
+ * failure, kills only the nodes that this call started. A node that is no longer a member is no failure.
  */
 export async function startCluster(options: StartOptions): Promise<LocalClusterState> {
   const directory = absolutePath(options.directory);
   const found = readState(directory);
-  if (found !== undefined) refuseOther(found, options);
+  if (found === undefined) directoryFlag("--dir", options.directory);
+  else refuseOther(found, options);
   let state = found ?? (await newState({ ...options, directory }));
   // Write the state first, so that no node is started if the directory is not writable.
   writeState(state);
   await options.prepare?.(state);
   const started: LocalNode[] = [];
+  const logOffsets = new Map<number, number>();
+  let departures: readonly Departure[];
   try {
     for (const node of state.nodes) {
       if (isNodeRunning(node)) continue;
+      logOffsets.set(node.number, logSizeOf(node));
       const spawned = startNode(state, node);
       started.push(spawned);
       state = withNode(state, spawned);
       // Record the pid immediately, so that the launcher knows the process whatever happens next.
       writeState(state);
     }
-    await waitReady(state.nodes, state.nodes, READY_MS, started);
+    departures = await waitForMembers(state, started, logOffsets);
   } catch (error) {
     await Promise.all(started.map((node) => endNode(node, "SIGKILL", KILL_MS)));
     for (const node of started) state = withNode(state, { ...node, pid: 0 });
     writeState(state);
     throw error;
   }
+  for (const { node, reason } of departures) {
+    const { number } = node;
+    const nodes = state.nodes.filter((other) => other.number !== number);
+    state = { ...state, first: firstOf(state), nodes, departed: [...(state.departed ?? []), { ...node, pid: 0 }] };
+    writeState(state);
+    options.note?.(`${reason}. To delete the files of node ${number}, run: local-cluster.sh remove ${number}`);
+  }
   return state;
+}
+
+interface Departure {
+  readonly node: LocalNode;
+  readonly reason: string;
+}
+
+/** Waits until the members serve, and returns the nodes that have exited because they are no members. */
+async function waitForMembers(
+  state: LocalClusterState,
+  started: readonly LocalNode[],
+  logOffsets: ReadonlyMap<number, number>,
+): Promise<readonly Departure[]> {
+  const logOf = ({ number, logFile }: LocalNode): string =>
+    logOffsets.has(number) ? readLog(logFile, logOffsets.get(number)) : "";
+  const exited: { readonly node: LocalNode; readonly error: unknown }[] = [];
+  // A fenced node may serve until it reaches a survivor, so the second pass finds those that have exited since.
+  for (const node of [...state.nodes, ...state.nodes]) {
+    if (exited.some((one) => one.node === node)) continue;
+    try {
+      await waitReady([node], state.nodes, READY_MS, started);
+    } catch (error) {
+      if (isNodeRunning(node) || !(REMOVED.test(logOf(node)) || EMPTIED.test(logOf(node)))) throw error;
+      exited.push({ node, error });
+    }
+  }
+  const running = state.nodes.find(isNodeRunning);
+  const departures: Departure[] = [];
+  for (const { node, error } of exited) {
+    if (running === undefined) throw error;
+    // A seed whose directory was deleted does not know whether it is still a member.
+    const { port } = parseAddress(node.rpc);
+    if (!REMOVED.test(logOf(node)) && (await statusOf(running)).nodes.some(({ clientPort }) => clientPort === port))
+      throw error;
+    departures.push({
+      node,
+      reason: FENCED.exec(logOf(node))?.[1] ?? `node ${node.number} was removed from the cluster`,
+    });
+  }
+  return departures;
+}
+
+function logSizeOf({ logFile }: LocalNode): number {
+  return statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
 }
 
 /** Rejects options that differ from those with which the cluster was created. */
 function refuseOther(found: LocalClusterState, options: StartOptions): void {
   const { nodes, replicas, basePort, flags } = options;
   const [first] = found.nodes;
+  // The command that created the cluster stays valid after nodes have left.
+  const seeds = firstOf(found).seeds.split(",");
   const other: [string, boolean][] = [
-    [`--nodes ${nodes}`, nodes !== undefined && nodes !== found.nodes.length],
+    [`--nodes ${nodes}`, nodes !== undefined && nodes !== found.nodes.length && nodes !== seeds.length],
     [`--replicas ${replicas}`, replicas !== undefined && replicas !== found.replicas],
-    [`--base-port ${basePort}`, basePort !== undefined && first !== undefined && portOf(first.meta) !== `${basePort}`],
+    [`--base-port ${basePort}`, basePort !== undefined && !seeds[0]?.startsWith(`${HOST}:${basePort}:`)],
     ["--ports-per-node 10", options.portsPerNode === 10 && first !== undefined && !hasOneRange(first)],
     ...Object.entries(flags).map(([key, value]): [string, boolean] => [
       `--set ${key}=${value}`,
@@ -251,7 +318,7 @@ export async function restartNode(
   const state = requireState(resolve(directory));
   const node = nodeOf(state, number);
   await endNode(node, "SIGTERM", STOP_MS);
-  const logOffset = statSync(node.logFile, { throwIfNoEntry: false })?.size ?? 0;
+  const logOffset = logSizeOf(node);
   const started = startNode(state, { ...node, pid: 0 });
   const changed = withNode(state, started);
   writeState(changed);
@@ -274,11 +341,11 @@ export async function restartNode(
 /** Explains why a node cannot run again. Returns undefined if it was neither removed nor fenced. */
 function removalMessage(directory: string, number: number, log: string): string | undefined {
   // The node's own message warns that its files may have the only copy of some rows.
-  const fenced = /^NODE_REMOVED: (.* is fenced: .*)$/m.exec(log);
+  const fenced = FENCED.exec(log);
   if (fenced !== null) return fenced[1];
   // A concurrent `remove` deletes the log, but updates the state first.
   const isListed = requireState(directory).nodes.some((other) => other.number === number);
-  if (isListed && !/^(NODE_REMOVED: |this node was removed)/m.test(log)) return undefined;
+  if (isListed && !REMOVED.test(log)) return undefined;
   return `node ${number} was removed from the cluster and cannot run again. To add a new node, run: local-cluster.sh add`;
 }
 
@@ -288,7 +355,7 @@ export async function destroyCluster(directory: string): Promise<void> {
   const state = readState(path);
   if (state?.tables !== undefined) await endNode(state.tables, "SIGKILL", KILL_MS);
   for (const node of state?.nodes ?? []) await endNode(node, "SIGKILL", KILL_MS);
-  for (const node of state?.nodes ?? []) removeNodeDirectory(path, node.number);
+  for (const node of state === undefined ? [] : allNodesOf(state)) removeNodeDirectory(path, node.number);
   removeState(path);
   if (existsSync(path) && readdirSync(path).length === 0) rmdirSync(path);
 }

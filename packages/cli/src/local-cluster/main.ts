@@ -123,12 +123,20 @@ async function run(argv: readonly string[]): Promise<void> {
       if (tablesPort !== undefined && !isPort(tablesPort))
         throw new RingtideError("CONFIG_INVALID_VALUE", "--tables-port must be 1 to 65535");
       if (tables) requireEngines();
-      const start = { directory: args.dir, nodes, replicas, basePort, portsPerNode, flags: keyValues(given.set) };
+      const start = {
+        directory: args.dir,
+        nodes,
+        replicas,
+        basePort,
+        portsPerNode,
+        flags: keyValues(given.set),
+        note: say,
+      };
       const state = await startCluster(from === undefined ? start : await fromBackup(start, from, given));
       show(tables ? await startTables(state, tablesPort) : state, args.json);
-      const { rpc, authorities = "" } = nodeOf(state, 1);
+      const { number, rpc, authorities = "" } = nodeOf(state, state.nodes[0]?.number ?? 1);
       const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${shellQuoted(authorities)}`}`;
-      if (process.stdout.isTTY) process.stderr.write(`to open the SQL shell on node 1: ${shell}\n`);
+      if (process.stdout.isTTY) process.stderr.write(`to open the SQL shell on node ${number}: ${shell}\n`);
       return;
     }
     case "stop":

@@ -40,6 +40,8 @@ export interface LocalClusterState {
   /** Additional configuration keys of every node. */
   readonly flags: Readonly<Record<string, string>>;
   readonly nodes: readonly LocalNode[];
+  /** Nodes that the cluster has removed or fenced without the launcher. Their files stay until `remove`. */
+  readonly departed?: readonly LocalNode[];
   /** The tables gateway, if it was ever started. Its directory has the CSV files. */
   readonly tables?: DetachedProcess & { readonly address: string };
   /** Set once a node is added or removed. Until then, `nodes` are those of the first start. */
@@ -97,12 +99,22 @@ export function withNode(state: LocalClusterState, changed: LocalNode): LocalClu
 export function nodeOf(state: LocalClusterState, number: number): LocalNode {
   const node = state.nodes.find((candidate) => candidate.number === number);
   if (node === undefined) {
+    if (state.departed?.some((other) => other.number === number))
+      throw new RingtideError(
+        "NODE_REMOVED",
+        `node ${number} was removed or fenced, and cannot run again. To add a new node, run: local-cluster.sh add`,
+      );
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
       `there is no node ${number}: the cluster has nodes ${state.nodes.map((known) => known.number).join(", ")}`,
     );
   }
   return node;
+}
+
+/** The nodes that have files in the cluster's directory. */
+export function allNodesOf({ nodes, departed = [] }: LocalClusterState): readonly LocalNode[] {
+  return [...nodes, ...departed];
 }
 
 export function firstOf({ first, nodes }: LocalClusterState): FirstNodes {
