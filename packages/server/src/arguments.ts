@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { parseFlags, RingtideError, VERSION } from "@ringtide/common";
-import type { ConfigPlace } from "@ringtide/common/node";
+import { type ConfigPlace, directoryFlag } from "@ringtide/common/node";
 import type { NodeOptions } from "./node-options.ts";
 
 const USAGE = `Usage: start-node.sh [--single] [-c CONF_DIR] [--KEY VALUE ...]
@@ -82,7 +82,7 @@ export function readArguments(argv: readonly string[]): Arguments {
   const join = isAdd ? joinMode(argv, flags[REPLACE_NODE]) : undefined;
   if (isAdd) delete flags[REPLACE_NODE];
   const directory = flags["c"] ?? flags["conf"] ?? "conf";
-  const home = resolve(flags["home"] ?? ".");
+  const home = resolve(directoryFlag("--home", flags["home"] ?? "."));
   delete flags["c"];
   delete flags["conf"];
   delete flags["home"];

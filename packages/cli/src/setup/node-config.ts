@@ -42,10 +42,13 @@ function seedOf(join: string): string {
   return seedText(seed);
 }
 
-/** Throws if a key is unknown or has an invalid value. */
+/** Returns what the node will read from the files. Throws if a key is unknown or has an invalid value. */
 export function configOf(keys: Keys): Config {
   const files = { clusterText: "", engineText: "", clusterFile: CLUSTER_FILE, engineFile: ENGINE_FILE };
-  return loadConfig({ ...files, flags: keys }).config;
+  // This error names the flag, and not the line of a file that does not exist yet.
+  loadConfig({ ...files, flags: keys });
+  const [clusterText = "", engineText = ""] = filesOf(keys).map(([, text]) => text);
+  return loadConfig({ ...files, clusterText, engineText, flags: {} }).config;
 }
 
 /** Returns the path and the text of both configuration files. */

@@ -21,19 +21,20 @@ const NOT_NEEDED: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** `path` is only for messages. */
-export function loadCollectorConfig(content: string, path: string, flags: Flags) {
+export function loadCollectorConfig(content: string, path: string, flags: Flags, isWindows: boolean) {
   const lines = readLines(content, path).map((line) => ({ ...line, key: line.key.replace(/^--?/, "") }));
-  return load(COLLECTOR_KEYS, lines, flags);
+  return load(COLLECTOR_KEYS, lines, flags, isWindows);
 }
 
-export function loadSyncToolConfig(content: string, path: string, flags: Flags) {
-  return load(SYNCTOOL_KEYS, readLines(content, path), flags);
+export function loadSyncToolConfig(content: string, path: string, flags: Flags, isWindows: boolean) {
+  return load(SYNCTOOL_KEYS, readLines(content, path), flags, isWindows);
 }
 
 function load<Keys extends Readonly<Record<string, Key<unknown>>>>(
   keys: Keys,
   lines: readonly Setting[],
   flags: Flags,
+  isWindows: boolean,
 ) {
   const insteadOf = ({ key }: Setting) => NOT_NEEDED.find(([names]) => names.test(key))?.[1];
   const warnings = lines.flatMap((line) => {
@@ -41,5 +42,5 @@ function load<Keys extends Readonly<Record<string, Key<unknown>>>>(
     return instead === undefined ? [] : [`${line.where}: ${line.key} is no longer needed: ${instead}`];
   });
   const needed = lines.filter((line) => insteadOf(line) === undefined);
-  return { config: loadKeys(keys, needed, flags), warnings };
+  return { config: loadKeys(keys, needed, flags, isWindows), warnings };
 }

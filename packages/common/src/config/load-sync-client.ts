@@ -15,6 +15,7 @@ export function loadSyncClientConfig(
   content: string,
   path: string,
   flags: Readonly<Record<string, string>>,
+  isWindows: boolean,
 ): SyncClientConfig {
-  return loadKeys(SYNC_CLIENT_KEYS, readLines(content, path), flags);
+  return loadKeys(SYNC_CLIENT_KEYS, readLines(content, path), flags, isWindows);
 }

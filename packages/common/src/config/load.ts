@@ -6,6 +6,7 @@ import type { Key } from "./key.ts";
 import { type MachineMemory, withMemoryDefaults } from "./memory.ts";
 import { type Config, fieldName, KEYS } from "./schema.ts";
 import { invalidValue, readFlags, readProperties, type Setting } from "./settings.ts";
+import { readValue } from "./values.ts";
 
 export interface ConfigSources {
   /** The contents of the two files. Their paths are only for messages. */
@@ -17,12 +18,13 @@ export interface ConfigSources {
   readonly flags: Readonly<Record<string, string>>;
   /** Determines the default of memory_budget_bytes. */
   readonly machine?: MachineMemory;
+  readonly isWindows?: boolean;
 }
 
 export interface LoadedConfig {
   readonly config: Config;
   readonly warnings: string[];
-  /** Each key's value as written, and its origin. `where` is `default` for a key that was not set. */
+  /** Each key's value as text, and its origin. `where` is `default` for a key that was not set. */
   readonly settings: readonly Setting[];
 }
 
@@ -34,13 +36,15 @@ export interface LoadedConfig {
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const inCluster = readProperties(sources.clusterText, sources.clusterFile, "cluster");
   const others = [...readProperties(sources.engineText, sources.engineFile, "engine"), ...readFlags(sources.flags)];
+  const plain = (setting: Setting): Setting => readValue(setting, sources.isWindows === true);
   // heartbeat_interval_ms is IoTDB's ignored key in the cluster file, but a Ringtide key in the engine file and flags.
   const idle = [...inCluster, ...others.filter(({ key }) => !KEYS.has(key))].filter(({ key }) =>
     Object.hasOwn(IDLE_KEYS, key),
   );
   const settings = new Map<string, Setting>();
   for (const setting of [...inCluster, ...others]) if (!idle.includes(setting)) settings.set(setting.key, setting);
-  const warnings = [...idleWarnings(idle), ...readSeeds(settings)];
+  for (const [name, setting] of settings) settings.set(name, plain(setting));
+  const warnings = [...idleWarnings(idle.map(plain)), ...readSeeds(settings)];
 
   const fields: Record<string, unknown> = {};
   const effective: Setting[] = [];

@@ -50,7 +50,11 @@ export interface Setting {
   readonly key: string;
   readonly value: string;
   readonly where: string;
+  /** The paths that releases up to 0.6.0 used instead, because they took quotes and comments literally. */
+  readonly literalPaths?: readonly string[];
 }
+
+export const COMMAND_LINE = "command line";
 
 const FILE_NAMES: Readonly<Record<ConfigFile, string>> = {
   cluster: "ringtide-cluster.properties",
@@ -99,6 +103,8 @@ export function invalidValue({ key, value, where }: Setting, allowed: string): R
  * malformed line.
  */
 export function readLines(content: string, path: string): Setting[] {
+  if (content.includes("\0"))
+    throw new RingtideError("CONFIG_INVALID_VALUE", `${path}:1: the file is in UTF-16 or binary: save it as UTF-8`);
   const settings: Setting[] = [];
   for (const [i, raw] of content
     .replace(/^\ufeff/, "")
@@ -143,7 +149,7 @@ function refuseFileOfIotdb({ key, where }: Setting, lines: readonly Setting[]): 
 /** Reads flags as settings. They may have keys of both files. */
 export function readFlags(flags: Readonly<Record<string, string>>): Setting[] {
   return Object.entries(flags).map(([key, value]) => {
-    const setting = { key, value: value.trim(), where: "command line" };
+    const setting = { key, value: value.trim(), where: COMMAND_LINE };
     checkKnown(setting);
     return setting;
   });

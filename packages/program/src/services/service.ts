@@ -1,7 +1,7 @@
 import { constants, getPriority, setPriority } from "node:os";
 import { resolve } from "node:path";
 import { parseFlags, RingtideError, VERSION } from "@ringtide/common";
-import { asDiskError, writeRunFile } from "@ringtide/common/node";
+import { asDiskError, directoryFlag, writeRunFile } from "@ringtide/common/node";
 import { say } from "../output.ts";
 import { runProgram } from "../run-program.ts";
 import { onStopSignal } from "../stop-signals.ts";
@@ -50,7 +50,7 @@ export function runService({ name, file, usage, run }: Service): void {
   const main = async () => {
     const { c, conf = c, home = ".", ...flags } = parseFlags(argv);
     const signal = stopSignal();
-    writeRunFile(home, name);
+    writeRunFile(directoryFlag("--home", home), name);
     giveWay();
     await run({ home: resolve(home), path: conf === undefined ? undefined : `${conf}/${file}`, flags }, signal);
   };
