@@ -135,9 +135,11 @@ async function ask(
     const reply = await connection.unary(replace ? "Replace" : "Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
     return decodeMessage(JsonText, reply, "join response").json;
   } catch (error) {
-    if (hasCode(error, "UNSUPPORTED"))
-      throw new RingtideError("UNSUPPORTED", `${error.message}; all nodes of the cluster have to be updated first`);
-    throw error;
+    if (!hasCode(error, "UNSUPPORTED")) throw error;
+    const advice = replace
+      ? "release 0.6.0 cannot check a replacement, so upgrade a node in seed_nodes first"
+      : "all nodes of the cluster have to be updated first";
+    throw new RingtideError("UNSUPPORTED", `${error.message}; ${advice}`);
   } finally {
     connection.close();
   }
