@@ -58,8 +58,9 @@ export function renderConfigDocs(): string {
   const unused = Array.from(KEYS).filter(([, key]) => laterText(key) !== "");
   return `# Configuration
 
-A node reads \`key=value\` lines from \`ringtide-cluster.properties\` and \`ringtide-engine.properties\`; a line that starts with \`#\` is
-a comment. A flag overrides the file: \`--key value\`, \`--key=value\` or \`-key value\`. The node does not start if a key is unknown,
+A node reads \`key=value\` lines from \`ringtide-cluster.properties\` and \`ringtide-engine.properties\`. Values may have quotes and a
+\`# comment\`, except \`internal_secret\` and \`proxy\`, which are literal. Paths with \`~\` or variables are refused; single quotes make
+them literal. A flag overrides the file: \`--key value\`, \`--key=value\` or \`-key value\`. The node does not start if a key is unknown,
 repeated, invalid or in the wrong file. The [shipped files](../conf) give each key's allowed range.
 
 A change needs a restart, except that [\`LOAD CONFIGURATION\`](sql.md#load-configuration) applies _reloadable_ keys if both files
