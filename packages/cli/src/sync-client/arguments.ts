@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { PathPattern, type Precision, parseFlags, RingtideError, VERSION } from "@ringtide/common";
-import { readSyncClientFile, SYNC_CLIENT_SWITCHES, type SyncClientConfig } from "@ringtide/common/node";
+import { directoryFlag, readSyncClientFile, SYNC_CLIENT_SWITCHES, type SyncClientConfig } from "@ringtide/common/node";
 import { parseTimeArgument } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
@@ -112,7 +112,7 @@ export function readArguments(all: readonly string[]): Arguments {
   const keys = Object.fromEntries(Object.entries(flags).map(([key, value]) => [keyOf(key), value]));
   const directory = c ?? conf;
   return {
-    home: resolve(home ?? "."),
+    home: resolve(directoryFlag("--home", home ?? ".")),
     config: readSyncClientFile({ ...(directory !== undefined && { directory }), flags: keys }),
     given: new Set(Object.keys(keys)),
     once: argv.includes("--once"),
