@@ -37,7 +37,7 @@ export async function parseFlags(argv: readonly string[]) {
     })
     .option("archive", {
       type: "boolean",
-      describe: "keep expired rows until they are exported, and apply DELETE FROM only to visible rows",
+      describe: "keep expired rows until they are exported",
     })
     .option("table-per-measurement", {
       type: "boolean",
