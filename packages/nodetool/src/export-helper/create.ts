@@ -65,7 +65,7 @@ export const create: Command = {
     },
     archive: {
       type: "boolean",
-      describe: "keep expired rows until they are exported, and apply DELETE FROM only to visible rows",
+      describe: "keep expired rows until they are exported",
     },
     synctool: { alias: "s", type: "string", describe: "HOST:PORT of a SyncTool; optional, as the cluster tracks them" },
   },
