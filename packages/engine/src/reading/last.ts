@@ -36,6 +36,8 @@ const UNKNOWN: Known = { point: undefined, order: -1 };
 /** Approximate memory of a device and of each of its series. */
 const DEVICE_BYTES = 350;
 const POINT_BYTES = 170;
+/** A longer text is read again each time, because it would evict many indexes. */
+const MAX_CACHED_TEXT_BYTES = 64 * 1024;
 
 /**
  * Finds the last points of devices, and caches the result for the data files. After a flush, only the new file is
@@ -104,8 +106,14 @@ export class LastValues {
     const series = new Map(known);
     for (const one of searches) series.set(one.series.id, { point: one.point, order });
     let sizeBytes = DEVICE_BYTES;
-    for (const { point } of series.values()) sizeBytes += POINT_BYTES + textBytes(point?.value);
-    this.#cache.put(snapshot.deviceId, { deletions: snapshot.deletions, losses, series }, sizeBytes);
+    const cached = new Map<number, Known>();
+    for (const [id, one] of series) {
+      const bytes = textBytes(one.point?.value);
+      if (bytes > MAX_CACHED_TEXT_BYTES) continue;
+      cached.set(id, one);
+      sizeBytes += POINT_BYTES + bytes;
+    }
+    this.#cache.put(snapshot.deviceId, { deletions: snapshot.deletions, losses, series: cached }, sizeBytes);
     return series;
   }
 }
