@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { wrapDisk } from "@ringtide/common";
+import { wrapDisk, wrapFile } from "@ringtide/common";
+import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
-import { expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { block } from "./support/blocks.ts";
+import { DEVICE, expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
 
 const startHost = useHosts();
 
@@ -25,4 +27,28 @@ it("rewrites a data file that the disk damaged before it was first opened", asyn
   expect(damages).toBeLessThan(0);
   expect(host.engine.damagedFiles()).toEqual([]);
   expect(await rows(host)).toEqual(expectedRows(0, 200));
+});
+
+it("rewrites a data file whose long texts the disk damaged before the index was written from them", async () => {
+  const real = unsyncedDisk();
+  let damages = 1;
+  const disk = wrapDisk(real, {
+    open: async (path, mode) => {
+      const file = await real.open(path, mode);
+      return wrapFile(file, {
+        read: async (into, position) => {
+          const count = await file.read(into, position);
+          if (path.endsWith(".tmp") && damages-- > 0) into.fill(0, count - 1, count);
+          return count;
+        },
+      });
+    },
+  });
+  const host = await startHost({ disk });
+  const text = "x".repeat(600_000);
+  for (const time of [0n, 1n]) insert(host, block(DEVICE, [time], ["s", DataType.TEXT, [text]]));
+  await host.flushMemtable();
+  expect(damages).toBeLessThan(0);
+  expect(host.engine.damagedFiles()).toEqual([]);
+  expect(await rows(host)).toEqual([0n, 1n].map((time) => [time, text]));
 });
