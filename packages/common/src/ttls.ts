@@ -1,5 +1,6 @@
 import { counted } from "./amounts.ts";
-import { isPrefixPath } from "./names.ts";
+import { firstWhere } from "./binary-search.ts";
+import { findPrefix, isPrefixPath } from "./names.ts";
 
 /**
  * A time to live (TTL). `path` selects the devices: `root.a` those at and below it, `root.a.**` those below it, and
@@ -55,6 +56,37 @@ export function ttlFinder(ttls: readonly Ttl[]): (device: string) => number | un
     const ttlMs = nearestOf(device);
     return ttlMs === FOREVER_MS ? undefined : ttlMs;
   };
+}
+
+function indexIn(sorted: readonly Ttl[], path: string): number {
+  return firstWhere(0, sorted.length, (index) => (sorted[index] as Ttl).path >= path);
+}
+
+/** Returns the TTL that was set for exactly this path. `sorted` is sorted by path, as the meta state's list is. */
+export function ttlAt(sorted: readonly Ttl[], path: string): Ttl | undefined {
+  const ttl = sorted[indexIn(sorted, path)];
+  return ttl?.path === path ? ttl : undefined;
+}
+
+/** Returns the TTL of a sorted list that applies to a device. Unlike `ttlFinder`, it does not read the whole list. */
+export function nearestTtl(sorted: readonly Ttl[], device: string): Ttl | undefined {
+  const path = nearestTtlPath({ has: (one) => ttlAt(sorted, one) !== undefined }, device);
+  return path === undefined ? undefined : ttlAt(sorted, path);
+}
+
+/** Returns the TTLs of a sorted list that were set above, at or below `top`, in the same order. */
+export function ttlsNear(sorted: readonly Ttl[], top: string): readonly Ttl[] {
+  const above: Ttl[] = [];
+  findPrefix(top, (prefix) => {
+    for (const path of prefix === top ? [top, `${top}!`] : [prefix, `${prefix}!`, `${prefix}.**`]) {
+      const ttl = ttlAt(sorted, path);
+      if (ttl !== undefined) above.push(ttl);
+    }
+    return false;
+  });
+  // "/" follows ".".
+  const below = sorted.slice(indexIn(sorted, `${top}.`), indexIn(sorted, `${top}/`));
+  return [...above, ...below].sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
 /** Returns the finite TTLs that affect points at or below a path. */

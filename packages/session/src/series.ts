@@ -7,7 +7,6 @@ import {
   RingtideError,
   splitSeries,
   supports,
-  ttlFinder,
 } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
@@ -46,7 +45,7 @@ export async function createSeries(
 function noteOnExpiry({ metaState, expiry }: ClusterApi, path: string): string | undefined {
   const database = metaState.storageGroupOf(path);
   if (database === undefined || !expiry.createsSeries || !metaState.expiresSeries(database)) return undefined;
-  if (ttlFinder(metaState.ttls)(splitSeries(path).device) === undefined) return undefined;
+  if (metaState.ttlMsOf(splitSeries(path).device) === undefined) return undefined;
   return `${database} has EXPIRE_SERIES, so this series is removed while its device has no points, and the next write then chooses its type. To keep it, give a series of the device a tag or an attribute`;
 }
 

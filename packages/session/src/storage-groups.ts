@@ -11,8 +11,8 @@ import {
   splitPath,
   supports,
   type Ttl,
-  ttlFinder,
   ttlsFor,
+  ttlsNear,
   ttlTopOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
@@ -97,7 +97,7 @@ export class StorageGroupStatements {
   noteOnSeriesExpiry(path: string): string | undefined {
     const { metaState, expiry } = this.#cluster;
     if (!expiry.createsSeries) return "EXPIRE_SERIES has no effect while enable_auto_create_schema is off";
-    if (ttlsFor(metaState.ttls, path).length > 0) return undefined;
+    if (ttlsFor(ttlsNear(metaState.ttls, path), path).length > 0) return undefined;
     return `EXPIRE_SERIES has no effect until ${path} has a TTL, such as: SET TTL TO ${path} 30d`;
   }
 
@@ -132,7 +132,7 @@ export class StorageGroupStatements {
     const { metaState, coordinator } = this.#cluster;
     // Catch up, or UNSET TTL could miss a TTL that was just set through another node.
     if (change.ttlMs === undefined) await coordinator.catchUpMetaForWrite();
-    const earlier = metaState.ttls;
+    const earlier = ttlsNear(metaState.ttls, change.path);
     const affected = await run();
     return { affected, notes: await this.#notesOn(change, earlier) };
   }
@@ -171,8 +171,11 @@ export class StorageGroupStatements {
     { syntax: { ttlReach }, lists }: Dialect,
     view: View | undefined,
   ): ResultSet {
-    const { storageGroups, ttls } = this.#cluster.metaState;
-    const ttlMsOf = ttlFinder(ttls);
+    const { metaState } = this.#cluster;
+    const patterns = paths?.map(({ text }) => new PathPattern(text.replace(/\.\*\*$/, "")).forCluster(metaState));
+    const tops = Array.from(new Set(patterns?.map(({ prefixPath }) => prefixPath) ?? ["root"]));
+    const ttls = tops.flatMap((top) => ttlsNear(metaState.ttls, top));
+    const storageGroups = tops.flatMap((top) => metaState.storageGroupsNear(top));
     // From IoTDB 1.0 on, a path without `.**` means one device.
     const spelled = (path: string) =>
       !lists.isLater ? path : path.endsWith("!") ? ttlTopOf(path) : `${ttlTopOf(path)}.**`;
@@ -180,11 +183,8 @@ export class StorageGroupStatements {
       ...(ttlReach === "storage groups"
         ? []
         : ttls.map(({ path, ttlMs }) => [path, ttlMs === FOREVER_MS ? undefined : ttlMs] as const)),
-      ...storageGroups.map((name) => [name, ttlMsOf(`${name}.*`)] as const),
+      ...storageGroups.map((name) => [name, metaState.ttlMsOf(`${name}.*`)] as const),
     ];
-    const patterns = paths?.map(({ text }) =>
-      new PathPattern(text.replace(/\.\*\*$/, "")).forCluster(this.#cluster.metaState),
-    );
     const isShown = (top: string) =>
       (view?.hasStorageGroup(top) ?? true) && (patterns?.some((one) => one.matchesPrefixOf(splitPath(top))) ?? true);
     const shown = new Map(all.filter(([path]) => isShown(ttlTopOf(path))).map(([path, ms]) => [spelled(path), ms]));
@@ -212,7 +212,7 @@ export class StorageGroupStatements {
     await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
     const matched = new Set<string>();
     for (const pattern of patterns.map((one) => one.forCluster(metaState))) {
-      const found = metaState.storageGroups.filter((name) => pattern.matches(splitPath(name)));
+      const found = metaState.storageGroupsNear(pattern.prefixPath).filter((name) => pattern.matches(splitPath(name)));
       if (found.length === 0 && !deleter.origin.request.retry)
         throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a database`);
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);

@@ -86,7 +86,7 @@ export class Writes {
     const { coordinator, data, metaState } = this.#cluster;
     // Catch up, or a storage group that was just created through another node would be missed.
     if (storageGroups.length > 0) await coordinator.catchUpMetaForWrite();
-    const missing = storageGroups.find((name) => !metaState.storageGroups.includes(name));
+    const missing = storageGroups.find((name) => metaState.storageGroupOf(name) !== name);
     if (missing !== undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${missing} is not a database`);
     await data.flush();
   }

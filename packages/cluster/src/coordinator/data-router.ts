@@ -20,7 +20,6 @@ import {
   checkPayload,
   type DeviceBlock,
   decodeWrite,
-  type Expired,
   encodeCommand,
   encodeWrittenRows,
   fitRows,
@@ -43,7 +42,7 @@ import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutLogicalTypes, withoutT
 import { ExpiredRowCounter, type ExpiredRowCounterParts } from "./expired-rows.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
-import { type ReadOptions, ReadView } from "./read-view.ts";
+import { type HiddenPoints, type ReadOptions, ReadView } from "./read-view.ts";
 import { SharedEntries } from "./shared-entries.ts";
 import { sumOf } from "./sum-of-writes.ts";
 import { widenInGroups } from "./widening.ts";
@@ -72,7 +71,7 @@ export interface DataRouterParts extends ExpiredRowCounterParts {
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
-  readonly expiry: ExpiredRowCounterParts["expiry"] & { hidden(): readonly Expired[] };
+  readonly expiry: ExpiredRowCounterParts["expiry"] & { hidden(): HiddenPoints };
 }
 
 /** The slot, group and nodes that store a device. */
@@ -327,7 +326,7 @@ export class DataRouter {
    * because a query first waits until every group has accepted its fragment. Its later reads use the same expiry
    * cutoffs.
    */
-  async read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>, expired?: readonly Expired[]): Promise<T> {
+  async read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>, expired?: HiddenPoints): Promise<T> {
     const { metaState, coordinator } = this.#parts;
     for (let typeChanges = 0; ; ) {
       const { table } = metaState;

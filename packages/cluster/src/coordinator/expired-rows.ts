@@ -5,9 +5,7 @@ import {
   type Logger,
   type Metrics,
   TICKS_PER_MS,
-  type Ttl,
   ticksOf,
-  ttlFinder,
   ttlText,
 } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
@@ -18,19 +16,12 @@ import type { DeviceWrite, ExpiredRows, Written } from "./device-write.ts";
 
 export interface ExpiredRowCounterParts {
   readonly options: Pick<ClusterOptions, "defaultTtlMs" | "precision">;
-  readonly metaState: Pick<MetaState, "ttls">;
+  readonly metaState: Pick<MetaState, "ttls" | "ttlLowerBoundMs" | "ttlMsOf">;
   /** The current time that reads use to hide expired rows. Undefined if they hide none. */
   readonly expiry: { readonly nowMs: number | undefined };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-}
-
-/** An index over one list of TTLs, so that a write need not scan the list. */
-interface TtlIndex {
-  readonly ttls: readonly Ttl[];
-  readonly ttlMsOf: (device: string) => number | undefined;
-  readonly shortestMs: number;
 }
 
 type TimedRow = { readonly device: string; readonly time: bigint | undefined };
@@ -44,7 +35,6 @@ const LOG_INTERVAL_MS = 60_000;
 export class ExpiredRowCounter {
   readonly #parts: ExpiredRowCounterParts;
   readonly #total: Counter;
-  #index: TtlIndex | undefined;
   #unloggedRows = 0;
   #nextLogMs = Number.NEGATIVE_INFINITY;
 
@@ -75,9 +65,9 @@ export class ExpiredRowCounter {
   }
 
   #find(what: DeviceWrite): ExpiredRows | undefined {
-    const { expiry, options } = this.#parts;
+    const { expiry, options, metaState } = this.#parts;
     const { nowMs } = expiry;
-    const { ttlMsOf, shortestMs } = this.#currentIndex();
+    const shortestMs = metaState.ttlLowerBoundMs;
     if (nowMs === undefined || shortestMs === FOREVER_MS) return undefined;
     const now = ticksOf(nowMs, options.precision);
     const cutoffOf = (ttlMs: number) => now - BigInt(ttlMs) * TICKS_PER_MS[options.precision];
@@ -88,7 +78,7 @@ export class ExpiredRowCounter {
     for (const part of partsOf(what, latestCutoff)) {
       const block = "block" in part ? openBlock(part.block) : undefined;
       const oldest = "block" in part ? block && block.base + BigInt(block.firstTime) : part.time;
-      const ttlMs = oldest !== undefined && oldest < latestCutoff ? ttlMsOf(part.device) : undefined;
+      const ttlMs = oldest !== undefined && oldest < latestCutoff ? metaState.ttlMsOf(part.device) : undefined;
       if (oldest === undefined || ttlMs === undefined) continue;
       const before = cutoffOf(ttlMs);
       if (oldest >= before) continue;
@@ -96,15 +86,6 @@ export class ExpiredRowCounter {
       first ??= { device: part.device, ttlMs, before };
     }
     return first && { ...first, rows };
-  }
-
-  #currentIndex(): TtlIndex {
-    const { ttls } = this.#parts.metaState;
-    if (this.#index?.ttls !== ttls) {
-      const shortestMs = ttls.reduce((shortest, { ttlMs }) => Math.min(shortest, ttlMs), FOREVER_MS);
-      this.#index = { ttls, ttlMsOf: ttlFinder(ttls), shortestMs };
-    }
-    return this.#index;
   }
 
   /** Counts expired rows, and logs the count because some writers never show the response to anyone. */

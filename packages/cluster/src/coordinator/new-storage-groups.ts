@@ -18,7 +18,7 @@ const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
-  readonly metaState: Pick<MetaState, "storageGroups" | "storageGroupOf" | "isReadOnly" | "clusterVersion">;
+  readonly metaState: Pick<MetaState, "storageGroupsNear" | "storageGroupOf" | "isReadOnly" | "clusterVersion">;
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -91,7 +91,7 @@ export class NewStorageGroups {
     if (splitPath(device).length < AUTO_LEVEL)
       return new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
     const path = autoPathOf(device);
-    const below = metaState.storageGroups.find((name) => name !== path && isPrefixPath(path, name));
+    const below = metaState.storageGroupsNear(path).find((name) => name !== path && isPrefixPath(path, name));
     if (below === undefined) return undefined;
     return new RingtideError(
       "STORAGE_GROUP_EXISTS",

@@ -8,7 +8,6 @@ import {
   type ReadMessage,
   type RetentionPolicy,
   slotOf,
-  ttlFinder,
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { PartitionTable } from "../meta/partition-table.ts";
@@ -34,11 +33,14 @@ export interface VisiblePart {
   hasStorageGroup(path: string): boolean;
 }
 
+/** Returns the expiry cutoffs that concern these patterns, all as of the same moment. */
+export type HiddenPoints = (patterns: readonly string[]) => readonly Expired[];
+
 interface ReadViewParts {
   readonly metaState: MetaState;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
   /** The expired points, which count as deleted for the duration of the query. */
-  readonly expired: readonly Expired[];
+  readonly expired: HiddenPoints;
   /** Calls `ask` with a new view, and again if a group splits meanwhile. */
   readonly askLater: <T>(ask: (view: ReadView) => Promise<T>) => Promise<T>;
 }
@@ -50,7 +52,6 @@ export class ReadView {
   readonly #parts: ReadViewParts;
   readonly #how: ReadOptions;
   readonly #table: PartitionTable;
-  #ttlMsOf: ((device: string) => number | undefined) | undefined;
 
   constructor(parts: ReadViewParts, how: ReadOptions) {
     this.clusterVersion = parts.metaState.clusterVersion;
@@ -93,9 +94,9 @@ export class ReadView {
     return this.#parts.reader.readsHere(group, this.#how.consistency);
   }
 
-  storageGroups(): readonly string[] {
+  storageGroups(near = "root"): readonly string[] {
     const { visible } = this.#how;
-    return this.#parts.metaState.storageGroups.filter((group) => visible?.hasStorageGroup(group) ?? true);
+    return this.#parts.metaState.storageGroupsNear(near).filter((group) => visible?.hasStorageGroup(group) ?? true);
   }
 
   databases(name: string | undefined): readonly PolicyDatabase[] {
@@ -106,12 +107,11 @@ export class ReadView {
   }
 
   expired(): readonly Expired[] {
-    return this.#parts.expired;
+    return this.#parts.expired(["root"]);
   }
 
   ttlMsOf(device: string): number | undefined {
-    this.#ttlMsOf ??= ttlFinder(this.#parts.metaState.ttls);
-    return this.#ttlMsOf(device);
+    return this.#parts.metaState.ttlMsOf(device);
   }
 }
 

@@ -12,6 +12,7 @@ import {
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { AccessCommand, PrivilegeChange } from "./access-command.ts";
 import type { MetaPart } from "./part.ts";
+import { PathMap } from "./path-map.ts";
 
 /** The superuser, which always exists. */
 export const ROOT_USER = "root";
@@ -19,7 +20,7 @@ export const ROOT_USER = "root";
 /** Global privileges are stored on this path. */
 const EVERYWHERE = "root";
 
-type Grants = Map<string, Set<Privilege>>;
+type Grants = PathMap<Set<Privilege>>;
 
 export interface GrantedPath {
   readonly path: string;
@@ -52,6 +53,14 @@ interface StoredUsers {
 /** Bounds the state that each node holds in memory. */
 const MAX_USERS = 100_000;
 
+/** The commands that take no access away. */
+const ADDITIONS: ReadonlySet<AccessCommand["kind"]> = new Set([
+  "createUser",
+  "createRole",
+  "grantRole",
+  "grantPrivileges",
+]);
+
 const DONE: ApplyOutcome = { ok: true, affected: 1 };
 
 function exists(message: string): ApplyOutcome {
@@ -67,6 +76,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Grants>();
   #changes = 0;
+  #restrictions = 0;
 
   readonly #policyPaths: (database: string) => readonly string[];
   readonly #aliasOf: (path: string) => string | undefined;
@@ -85,7 +95,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     this.#changes++;
     this.#users.clear();
     this.#roles.clear();
-    this.#users.set(ROOT_USER, { credential: undefined, roles: new Set(), grants: new Map() });
+    this.#users.set(ROOT_USER, { credential: undefined, roles: new Set(), grants: new PathMap() });
     for (const { name, grants } of stored?.roles ?? []) this.#roles.set(name, grantsOf(grants));
     for (const { name, credential, roles, grants } of stored?.users ?? [])
       this.#users.set(name, { credential, roles: new Set(roles), grants: grantsOf(grants) });
@@ -108,6 +118,11 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   /** Increases with each change, so that callers can cache their checks. The value differs between nodes. */
   get changes(): number {
     return this.#changes;
+  }
+
+  /** Like `changes`, but only for those that may take access away. */
+  get restrictions(): number {
+    return this.#restrictions;
   }
 
   /** True while root has its initial password. Callers that name no user then count as root. */
@@ -175,19 +190,23 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     if (user === ROOT_USER) return [EVERYWHERE];
     const known = this.#users.get(user);
     const roles = Array.from(known?.roles ?? [], (role) => this.#roles.get(role));
+    // The grants on an alias apply to its policy, so they may be anywhere in the path of the database.
+    const policy = policyAround(path);
+    const database = policy && pathOfScope(policy.scope);
+    const tops = database !== undefined && this.#aliasOf(database) !== undefined ? [path, database] : [path];
     const below = new Set<string>();
     for (const grants of [known?.grants, ...roles]) {
       const above = grants && coveringPath(grants, privilege, path);
       if (above !== undefined) return [above];
-      for (const [granted, privileges] of grants ?? []) {
-        if (!privileges.has(privilege)) continue;
+      for (const granted of tops.flatMap((top) => grants?.within(top) ?? [])) {
+        if (grants?.get(granted)?.has(privilege) !== true) continue;
         const aliased = this.aliasOfGrant(granted);
         if (aliased !== undefined && isPrefixPath(aliased, path)) return [aliased];
         if (aliased !== undefined && isPrefixPath(path, aliased)) below.add(aliased);
         if (!isPrefixPath(path, granted)) continue;
         const top = pathOfScope(granted);
         below.add(top);
-        if (top !== granted) for (const policy of this.#policyPaths(policyOfPath(top).database)) below.add(policy);
+        if (top !== granted) for (const one of this.#policyPaths(policyOfPath(top).database)) below.add(one);
       }
     }
     return [...below];
@@ -216,7 +235,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   /** Returns the privileges granted directly to a user or role, sorted by path. */
   grantsTo(grantee: "user" | "role", name: string): readonly GrantedPath[] {
     if (grantee === "user" && name === ROOT_USER) return [{ path: EVERYWHERE, privileges: PRIVILEGES }];
-    return listOf(this.#grantsTo(grantee, name) ?? new Map());
+    return listOf(this.#grantsTo(grantee, name) ?? new PathMap());
   }
 
   #grantsTo(grantee: "user" | "role", name: string): Grants | undefined {
@@ -226,6 +245,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   execute(command: AccessCommand): ApplyOutcome {
     const outcome = this.#execute(command);
     if (outcome.ok) this.#changes++;
+    if (outcome.ok && !ADDITIONS.has(command.kind)) this.#restrictions++;
     return outcome;
   }
 
@@ -245,7 +265,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       case "createRole":
         if (this.#roles.has(command.role)) return exists(`role ${command.role} already exists`);
         if (this.#roles.size >= MAX_USERS) return tooMany("roles");
-        this.#roles.set(command.role, new Map());
+        this.#roles.set(command.role, new PathMap());
         return DONE;
       case "dropRole":
         for (const { roles } of this.#users.values()) roles.delete(command.role);
@@ -262,7 +282,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   #createUser(name: string, credential: string): ApplyOutcome {
     if (this.#users.has(name)) return exists(`user ${name} already exists`);
     if (this.#users.size >= MAX_USERS) return tooMany("users");
-    this.#users.set(name, { credential, roles: new Set(), grants: new Map() });
+    this.#users.set(name, { credential, roles: new Set(), grants: new PathMap() });
     return DONE;
   }
 
@@ -337,12 +357,11 @@ function changeGrant(grants: Grants, path: string, privilege: Privilege, isGrant
 }
 
 function listOf(grants: Grants): readonly GrantedPath[] {
-  return Array.from(grants, ([path, privileges]) => ({
-    path,
-    privileges: PRIVILEGES.filter((each) => privileges.has(each)),
-  })).sort((a, b) => (a.path < b.path ? -1 : 1));
+  return grants.paths.map((path) => ({ path, privileges: PRIVILEGES.filter((each) => grants.get(path)?.has(each)) }));
 }
 
 function grantsOf(list: readonly GrantedPath[]): Grants {
-  return new Map(list.map(({ path, privileges }) => [path, new Set(privileges)]));
+  const grants: Grants = new PathMap();
+  for (const { path, privileges } of list) grants.set(path, new Set(privileges));
+  return grants;
 }

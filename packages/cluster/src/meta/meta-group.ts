@@ -169,7 +169,7 @@ export class MetaGroup implements GroupReplica {
     if (nowMs < this.#nextMaintenanceMs) return;
     this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
     const pinsSegments = log.bytesPinnedBy(META_GROUP, this.#store.checkpointIndex + 1) > rotateBytesOf(options);
-    if (nowMs >= this.#nextCheckpointMs || pinsSegments) {
+    if (nowMs >= this.#nextCheckpointMs || pinsSegments || this.#store.lacksAccess) {
       this.#nextCheckpointMs = nowMs + CHECKPOINT_INTERVAL_MS;
       this.#store.checkpoint();
     }

@@ -58,8 +58,11 @@ export async function writeParts(kv: Kv, name: string, value: Uint8Array, oldCou
 
 const SNAPSHOT_NAME = "meta/state";
 const SNAPSHOT_FILE = "state";
-/** A checkpoint is written after at most this many entries. */
+/** A checkpoint is written after this many entries, or after more if each would otherwise cost over `BYTES_PER_ENTRY`. */
 const CHECKPOINT_ENTRIES = 256;
+const BYTES_PER_ENTRY = 256;
+/** A state of up to this size is written after every new user or grant. */
+const SMALL_BYTES = 16 * 1024;
 
 /** The meta state and its durable checkpoint. */
 export class MetaStore implements StateMachine {
@@ -79,6 +82,8 @@ export class MetaStore implements StateMachine {
   #saving: Promise<void> | undefined;
   /** Number of parts of the checkpoint in the key-value store. */
   #parts: number;
+  /** The size of the last checkpoint that this process has written, and its value of `Access.changes`. */
+  #saved: { readonly sizeBytes: number; readonly accessChanges: number };
 
   private constructor(kv: Kv, disk: Disk, state: MetaState, parts: number, logger: Logger) {
     const groupState = decodeGroupState(state.groupState, "meta checkpoint");
@@ -87,6 +92,7 @@ export class MetaStore implements StateMachine {
     this.#parts = parts;
     this.state = state;
     this.#logger = logger;
+    this.#saved = { sizeBytes: 0, accessChanges: state.access.changes };
     this.#checkpoint = { index: state.appliedIndex, groupState };
     this.#configuration = groupState?.configuration ?? initialConfiguration(state);
     this.#term = groupState?.term;
@@ -122,38 +128,51 @@ export class MetaStore implements StateMachine {
     const before = this.#neededAtStart;
     const outcome = this.state.apply(entry);
     this.#term = entry.term;
-    const isDue = entry.index - this.#checkpoint.index >= CHECKPOINT_ENTRIES || this.#neededAtStart !== before;
-    if (isDue) this.checkpoint();
+    const dueEntries = Math.max(CHECKPOINT_ENTRIES, this.#saved.sizeBytes / BYTES_PER_ENTRY);
+    if (entry.index - this.#checkpoint.index >= dueEntries || this.#isUrgent(before)) this.checkpoint();
     return outcome;
+  }
+
+  /** True if the checkpoint lacks a user or a grant. In a large state, the caller collects them for a second. */
+  get lacksAccess(): boolean {
+    return this.state.access.changes !== this.#saved.accessChanges;
+  }
+
+  #isUrgent(neededBefore: string): boolean {
+    return this.#neededAtStart !== neededBefore || (this.lacksAccess && this.#saved.sizeBytes <= SMALL_BYTES);
   }
 
   /** Starts to write a checkpoint, unless one is being written or nothing has changed. */
   checkpoint(): void {
     if (this.#saving !== undefined || this.state.appliedIndex === this.#checkpoint.index) return;
     const before = this.#neededAtStart;
+    const accessChanges = this.state.access.changes;
     this.#saving = this.#save().finally(() => {
       this.#saving = undefined;
-      if (this.#neededAtStart !== before) this.checkpoint();
+      const hasNewAccess = this.state.access.changes !== accessChanges;
+      if (this.#neededAtStart !== before || (hasNewAccess && this.#isUrgent(before))) this.checkpoint();
     });
   }
 
   /**
-   * A fingerprint of the state that a node needs after a crash, before it hears from others: users and passwords,
+   * A fingerprint of the state that a node needs after a crash, before it hears from others: withdrawn access,
    * read-only mode, whether templates exist, and the cluster version. The node may already lead a data group by then,
    * and would otherwise write entries for an older cluster version.
    */
   get #neededAtStart(): string {
     const { access, isReadOnly, clusterVersion, templates } = this.state;
-    return `${access.changes} ${isReadOnly} ${clusterVersion} ${templates.isEmpty}`;
+    return `${access.restrictions} ${isReadOnly} ${clusterVersion} ${templates.isEmpty}`;
   }
 
   async #save(): Promise<void> {
     const index = this.state.appliedIndex;
     const groupState = this.#groupState;
+    const accessChanges = this.state.access.changes;
     try {
       const encoded = this.state.encode(encodeGroupState(groupState));
       this.#parts = await writeParts(this.#kv, SNAPSHOT_NAME, encoded, this.#parts);
       this.#checkpoint = { index, groupState };
+      this.#saved = { sizeBytes: encoded.length, accessChanges };
     } catch (error) {
       // Any store failure other than a full disk has already terminated the node.
       const { code, message } = asRingtideError(error);
@@ -190,6 +209,7 @@ export class MetaStore implements StateMachine {
     const state = await readSnapshot(this.#disk, directory, manifest);
     this.#parts = await writeParts(this.#kv, SNAPSHOT_NAME, state, this.#parts);
     this.state.restore(state);
+    this.#saved = { sizeBytes: state.length, accessChanges: this.state.access.changes };
     const groupState = decodeGroupState(this.state.groupState, "meta snapshot");
     this.#checkpoint = { index: this.state.appliedIndex, groupState };
     this.#configuration = groupState?.configuration ?? initialConfiguration(this.state);

@@ -14,8 +14,6 @@ import {
   splitBucket,
   splitPath,
   supports,
-  type Ttl,
-  ttlFinder,
 } from "@ringtide/common";
 import * as v from "valibot";
 import { FLAG, ofKind, POSITIVE, textUpTo } from "../base/command-schema.ts";
@@ -70,44 +68,55 @@ export class Policies {
   readonly #records = new Map<string, DatabaseRecord>();
   /** By database: its storage groups, each with the name of its policy. */
   readonly #groups = new Map<string, Map<string, string>>();
-  readonly #ttls: () => readonly Ttl[];
+  readonly #ttlMsOf: (device: string) => number | undefined;
   readonly #clusterVersion: () => number;
   #changes = 0;
   /** Cached, because statements and checks of privileges read it. */
-  #map: PolicyMap | undefined;
+  #map: PolicyMap = new Map();
+  /** The databases that have changed since `#map` was updated. */
+  readonly #stale = new Set<string>();
 
-  constructor(ttls: () => readonly Ttl[], clusterVersion: () => number) {
-    this.#ttls = ttls;
+  constructor(ttlMsOf: (device: string) => number | undefined, clusterVersion: () => number) {
+    this.#ttlMsOf = ttlMsOf;
     this.#clusterVersion = clusterVersion;
   }
 
+  /** Has only the databases with a policy other than `autogen`. A change replaces the map. */
   get map(): PolicyMap {
-    this.#map ??= this.#buildMap();
+    if (this.#stale.size === 0) return this.#map;
+    let changed: Map<string, PolicyPaths> | undefined;
+    for (const database of this.#stale) {
+      const paths = this.#pathsOf(database);
+      if (paths === undefined && !this.#map.has(database)) continue;
+      changed ??= new Map(this.#map);
+      if (paths === undefined) changed.delete(database);
+      else changed.set(database, paths);
+    }
+    this.#stale.clear();
+    this.#map = changed ?? this.#map;
     return this.#map;
   }
 
-  #buildMap(): PolicyMap {
-    const map = new Map<string, PolicyPaths>();
-    for (const [database, groups] of this.#groups) {
-      const {
-        defaultPolicy = AUTOGEN,
-        formerDefaults = [],
-        policies = [],
-        hadAutogen,
-      } = this.#records.get(database) ?? {};
-      if ([defaultPolicy, ...formerDefaults, ...groups.values()].every((name) => name === AUTOGEN)) continue;
-      const paths = policyPathsOf([...groups.keys()]);
-      const pathOf = (policy: string): string => policyPathAmong(paths, database, policy);
-      const aliased = policies.find(({ isAliased }) => isAliased);
-      map.set(database, {
-        paths,
-        defaultPath: pathOf(defaultPolicy),
-        formerDefaults: formerDefaults.map(pathOf),
-        aliased: aliased && pathOf(aliased.name),
-        hadAutogen,
-      });
-    }
-    return map;
+  #pathsOf(database: string): PolicyPaths | undefined {
+    const groups = this.#groups.get(database);
+    if (groups === undefined) return undefined;
+    const {
+      defaultPolicy = AUTOGEN,
+      formerDefaults = [],
+      policies = [],
+      hadAutogen,
+    } = this.#records.get(database) ?? {};
+    if ([defaultPolicy, ...formerDefaults, ...groups.values()].every((name) => name === AUTOGEN)) return undefined;
+    const paths = policyPathsOf([...groups.keys()]);
+    const pathOf = (policy: string): string => policyPathAmong(paths, database, policy);
+    const aliased = policies.find(({ isAliased }) => isAliased);
+    return {
+      paths,
+      defaultPath: pathOf(defaultPolicy),
+      formerDefaults: formerDefaults.map(pathOf),
+      aliased: aliased && pathOf(aliased.name),
+      hadAutogen,
+    };
   }
 
   /** Returns the path of the policy for which `path` is an alias, if it is one. */
@@ -135,30 +144,29 @@ export class Policies {
   }
 
   find(name: string): PolicyDatabase | undefined {
-    return this.#exists(name) ? this.#describe(name, ttlFinder(this.#ttls())) : undefined;
+    return this.#exists(name) ? this.#describe(name) : undefined;
   }
 
   /** Lists the databases in the order of their storage groups' paths, which released programs rely on. */
   list(): readonly PolicyDatabase[] {
-    const ttlMsOf = ttlFinder(this.#ttls());
     const paths = Array.from(new Set([...this.#groups.keys(), ...this.#records.keys()]), (name) => {
       const [path = databasePath(name)] = Array.from(this.#groups.get(name)?.keys() ?? []).sort();
       return { name, path };
     });
-    return paths.sort((a, b) => (a.path < b.path ? -1 : 1)).map(({ name }) => this.#describe(name, ttlMsOf));
+    return paths.sort((a, b) => (a.path < b.path ? -1 : 1)).map(({ name }) => this.#describe(name));
   }
 
   #exists(database: string): boolean {
     return this.#groups.has(database) || this.#records.has(database);
   }
 
-  #describe(database: string, ttlMsOf: (device: string) => number | undefined): PolicyDatabase {
+  #describe(database: string): PolicyDatabase {
     const record = this.#completeRecord(database);
     const groups = this.#groups.get(database);
     const byPolicy = Map.groupBy(Array.from(groups?.keys() ?? []).sort(), (path) => groups?.get(path));
     const policies = record.policies.map(({ name, declared }) => {
       const storageGroups = byPolicy.get(name) ?? [];
-      const longestMs = storageGroups.reduce((ms, path) => Math.max(ms, ttlMsOf(`${path}.*`) ?? FOREVER_MS), 0);
+      const longestMs = storageGroups.reduce((ms, path) => Math.max(ms, this.#ttlMsOf(`${path}.*`) ?? FOREVER_MS), 0);
       return {
         name,
         paths: policyPathsOf(storageGroups),
@@ -190,7 +198,7 @@ export class Policies {
   #put(record: DatabaseRecord): void {
     this.#records.set(record.name, record);
     this.#changes++;
-    this.#map = undefined;
+    this.#stale.add(record.name);
   }
 
   /** Records a change, and returns true, if the state is the expected one. The caller changes the storage groups. */
@@ -244,19 +252,19 @@ export class Policies {
   }
 
   groupCreated(path: string): void {
-    this.#map = undefined;
     const { database, policy } = policyOfPath(path);
+    this.#stale.add(database);
     this.#groups.set(database, (this.#groups.get(database) ?? new Map<string, string>()).set(path, policy));
   }
 
   /** A policy ends with its last storage group. So does a database, unless only a policy of it is being dropped. */
   groupsDropped(paths: readonly string[], owner: DroppedOwner | undefined): void {
-    this.#map = undefined;
     const keepsDatabase = owner?.policy !== undefined;
     if (keepsDatabase && this.#exists(owner.database)) this.#put(this.#completeRecord(owner.database));
     const byDatabase = Map.groupBy(paths, (path) => policyOfPath(path).database);
     if (owner !== undefined && !byDatabase.has(owner.database)) byDatabase.set(owner.database, []);
     for (const [database, dropped] of byDatabase) {
+      this.#stale.add(database);
       const groups = this.#groups.get(database) ?? new Map<string, string>();
       const affected = new Set([owner?.policy, ...dropped.map((path) => groups.get(path))]);
       for (const path of dropped) groups.delete(path);
@@ -292,7 +300,7 @@ export class Policies {
 
   restore({ retentionPolicies }: StoredPolicies, storageGroups: readonly string[]): void {
     this.#records.clear();
-    this.#map = undefined;
+    this.#map = new Map();
     this.#groups.clear();
     this.#changes = retentionPolicies?.changes ?? 0;
     for (const record of retentionPolicies?.databases ?? []) this.#records.set(record.name, record);

@@ -180,7 +180,7 @@ export class MetaState {
     return this.#parts.continuousQueries.alertOf(place, attempt);
   }
 
-  get templates(): Pick<Templates, "isEmpty" | "all" | "named" | "pathsOf" | "setOn"> {
+  get templates(): Pick<Templates, "isEmpty" | "all" | "named" | "pathsOf" | "pathsNear" | "setOn"> {
     return this.#parts.templates;
   }
 
@@ -288,8 +288,24 @@ export class MetaState {
     return this.#parts.storageGroups.names;
   }
 
+  /** Returns the storage groups above, at and below a path, sorted. */
+  storageGroupsNear(path: string): readonly string[] {
+    return this.#parts.storageGroups.near(path);
+  }
+
+  /** Sorted by path, so that `ttlsNear` and `nearestTtl` can search it. A change replaces the array. */
   get ttls(): readonly Ttl[] {
     return this.#parts.storageGroups.ttls;
+  }
+
+  /** No TTL is shorter than this. */
+  get ttlLowerBoundMs(): number {
+    return this.#parts.storageGroups.ttlLowerBoundMs;
+  }
+
+  /** Returns the TTL of a device, which is undefined if its points never expire. */
+  ttlMsOf(device: string): number | undefined {
+    return this.#parts.storageGroups.ttlMsOf(device);
   }
 
   get policies(): Pick<

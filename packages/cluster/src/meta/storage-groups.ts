@@ -7,8 +7,6 @@ import {
   splitPath,
   supports,
   type Ttl,
-  ttlFinder,
-  ttlTopOf,
 } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import * as v from "valibot";
@@ -25,6 +23,7 @@ import {
   verbatim,
 } from "../base/command-schema.ts";
 import type { MetaPart } from "./part.ts";
+import { PathMap } from "./path-map.ts";
 import { COPY_DEFAULT_COMMAND, POLICY_COMMAND, Policies, type PolicyCommand, type StoredPolicies } from "./policies.ts";
 import { TTL_REACHES, Ttls } from "./ttls.ts";
 
@@ -110,12 +109,14 @@ function noStorageGroup(path: string): ApplyOutcome {
 /** The storage groups, their TTLs, and the deletions in progress. */
 export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorageGroups> {
   readonly policies: Policies = new Policies(
-    () => this.ttls,
+    (device) => this.ttlMsOf(device),
     () => this.#clusterVersion(),
   );
-  readonly #names = new Set<string>();
+  readonly #names = new PathMap<true>();
   readonly #ttls = new Ttls(this.#names);
   readonly #settings = new Map<string, StorageGroupSettings>();
+  /** The storage groups with EXPIRE_SERIES. */
+  readonly #expiringSeries = new Set<string>();
   /** The deletions that the data groups still have to carry out, by path. */
   readonly #drops = new Map<string, Drop>();
   readonly #clusterVersion: () => number;
@@ -127,12 +128,25 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
 
   /** Sorted by code unit. */
   get names(): readonly string[] {
-    return [...this.#names].sort();
+    return this.#names.paths;
+  }
+
+  /** Returns the storage groups above, at and below a path, sorted. */
+  near(path: string): readonly string[] {
+    return this.#names.near(path);
   }
 
   /** Sorted by path. */
   get ttls(): readonly Ttl[] {
     return this.#ttls.list;
+  }
+
+  get ttlLowerBoundMs(): number {
+    return this.#ttls.lowerBoundMs;
+  }
+
+  ttlMsOf(device: string): number | undefined {
+    return this.#ttls.ttlMsOf(device);
   }
 
   /** Gives one entry of `ttls` a former value. */
@@ -146,12 +160,12 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   }
 
   get hasSeriesExpiry(): boolean {
-    return Array.from(this.#settings.values()).some((settings) => settings["EXPIRE_SERIES"] === 1);
+    return this.#expiringSeries.size > 0;
   }
 
   /** True if the storage group that contains the path has EXPIRE_SERIES. */
   expiresSeries(path: string): boolean {
-    return this.#settings.get(this.groupOf(path) ?? "")?.["EXPIRE_SERIES"] === 1;
+    return this.#expiringSeries.has(this.groupOf(path) ?? "");
   }
 
   /** The deletions in progress, oldest first. */
@@ -205,17 +219,17 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
 
   #create(command: { readonly path: string } & StorageGroupChange): ApplyOutcome {
     const { path } = command;
-    for (const existing of this.#names) {
-      if (isPrefixPath(existing, path) || isPrefixPath(path, existing)) {
-        return {
-          ok: false,
-          code: "STORAGE_GROUP_EXISTS",
-          // This imitates IoTDB's wording. Do not change it.
-          message: `${existing} has already been set to storage group`,
-        };
-      }
+    const [existing] = this.near(path);
+    if (existing !== undefined) {
+      return {
+        ok: false,
+        code: "STORAGE_GROUP_EXISTS",
+        // This imitates IoTDB's wording. Do not change it.
+        message: `${existing} has already been set to storage group`,
+      };
     }
-    this.#names.add(path);
+    this.#names.set(path, true);
+    this.#ttls.groupCreated(path);
     this.policies.groupCreated(path);
     return this.#change(command);
   }
@@ -223,7 +237,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   #setPolicy(command: PolicyCommand): ApplyOutcome {
     const { path, ttlMs, defaultTtlMs } = command;
     if (!this.policies.set(command)) return { ok: true, affected: 0 };
-    const groups = Array.from(this.#names).filter((group) => isPrefixPath(path, group));
+    const groups = [...this.#names.within(path)];
     if (groups.length === 0) {
       this.#create({
         path,
@@ -236,8 +250,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       for (const group of groups) this.#ttls.replace(group, ttlMs === FOREVER_MS ? undefined : ttlMs);
     if (ttlMs === FOREVER_MS) {
       // An infinite duration needs an entry only to override the TTL of an ancestor.
-      const inheritedMs = ttlFinder(this.ttls);
-      for (const group of groups) if (inheritedMs(group) !== undefined) this.#ttls.add(group, FOREVER_MS);
+      for (const group of groups) if (this.ttlMsOf(group) !== undefined) this.#ttls.add(group, FOREVER_MS);
     }
     return { ok: true, affected: 1 };
   }
@@ -246,8 +259,14 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   #change({ path, ttlMs, isTtlChosen, settings }: { readonly path: string } & StorageGroupChange): ApplyOutcome {
     if (ttlMs !== undefined && isTtlChosen) this.#ttls.replace(path, ttlMs);
     else if (ttlMs !== undefined) this.#ttls.add(path, ttlMs);
-    if (settings !== undefined) this.#settings.set(path, { ...this.settingsOf(path), ...settings });
+    if (settings !== undefined) this.#setSettings(path, { ...this.settingsOf(path), ...settings });
     return { ok: true, affected: 1 };
+  }
+
+  #setSettings(path: string, settings: StorageGroupSettings): void {
+    this.#settings.set(path, settings);
+    if (settings["EXPIRE_SERIES"] === 1) this.#expiringSeries.add(path);
+    else this.#expiringSeries.delete(path);
   }
 
   /** A path without `.**` that has storage groups at or below it applies to each of them. */
@@ -259,9 +278,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   }
 
   #setTtl({ path, ttlMs, reachesBelow = false }: Extract<StorageGroupCommand, { kind: "setTtl" }>): ApplyOutcome {
-    const groups = Array.from(this.#names).filter((group) =>
-      reachesBelow ? isPrefixPath(path, group) : group === path,
-    );
+    const groups = this.#names.within(path).filter((group) => reachesBelow || group === path);
     // Unsetting also removes the TTL of the path itself.
     const removed = ttlMs === undefined ? this.#ttls.replace(path, undefined) : 0;
     if (groups.length === 0) return removed === 0 ? noStorageGroup(path) : { ok: true, affected: 1 };
@@ -272,14 +289,15 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   #delete(paths: readonly string[], owner: DroppedOwner | undefined): ApplyOutcome {
     const missing = paths.find((path) => !this.#names.has(path));
     if (missing !== undefined) return noStorageGroup(missing);
-    const all = supports({ clusterVersion: this.#clusterVersion() }, "syncedChanges") ? this.ttls : [];
-    const byGroup = Map.groupBy(all, (ttl) => this.groupOf(ttlTopOf(ttl.path)));
+    const keepsTtls = supports({ clusterVersion: this.#clusterVersion() }, "syncedChanges");
+    const byGroup = new Map(paths.map((path) => [path, keepsTtls ? this.#ttls.within(path) : []]));
     for (const path of paths) {
-      const ttls = byGroup.get(path);
+      const ttls = byGroup.get(path) ?? [];
       this.#names.delete(path);
       this.#ttls.forget(path);
       this.#settings.delete(path);
-      this.#drops.set(path, { path, number: ++this.#lastDrop, ...(ttls && { ttls }) });
+      this.#expiringSeries.delete(path);
+      this.#drops.set(path, { path, number: ++this.#lastDrop, ...(ttls.length > 0 && { ttls }) });
     }
     this.policies.groupsDropped(paths, owner);
     return { ok: true, affected: paths.length };
@@ -306,11 +324,12 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     const { storageGroups = [], ttls = [], drops = [], lastDrop = 0, storageGroupSettings = [] } = stored;
     this.#names.clear();
     this.#settings.clear();
+    this.#expiringSeries.clear();
     this.#drops.clear();
-    for (const name of storageGroups) this.#names.add(name);
+    for (const name of storageGroups) this.#names.set(name, true);
     this.#ttls.restore(ttls);
     this.policies.restore(stored, storageGroups);
-    for (const [path, settings] of storageGroupSettings) this.#settings.set(path, settings);
+    for (const [path, settings] of storageGroupSettings) this.#setSettings(path, settings);
     for (const drop of drops) this.#drops.set(drop.path, drop);
     this.#lastDrop = lastDrop;
   }

@@ -5,6 +5,7 @@ import * as v from "valibot";
 import { checkedBy, FLAG, fields, listOf, NAME, ofKind, PATH, type Schema } from "../base/command-schema.ts";
 import { type Template, type TemplateSeries, type TemplateUse, useOfTemplate } from "../base/template.ts";
 import type { MetaPart } from "./part.ts";
+import { PathMap } from "./path-map.ts";
 import type { StorageGroups } from "./storage-groups.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
@@ -62,7 +63,11 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
   readonly #storageGroups: Pick<StorageGroups, "groupOf">;
   readonly #byName = new Map<string, Template>();
   /** Template names by path. No path is below another. */
-  readonly #set = new Map<string, string>();
+  readonly #set = new PathMap<string>();
+  /** The same by template. */
+  readonly #pathsByName = new Map<string, Set<string>>();
+  /** The size of all templates together; see `sizeOf`. */
+  #size = 0;
 
   constructor(storageGroups: Pick<StorageGroups, "groupOf">) {
     this.#storageGroups = storageGroups;
@@ -83,9 +88,12 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
 
   /** Returns the sorted paths on which the template is set, or on which any is set if `name` is undefined. */
   pathsOf(name: string | undefined): readonly string[] {
-    return Array.from(this.#set)
-      .flatMap(([path, set]) => (name === undefined || set === name ? [path] : []))
-      .sort();
+    return name === undefined ? this.#set.paths : Array.from(this.#pathsByName.get(name) ?? []).sort();
+  }
+
+  /** Returns the sorted paths above, at and below `path` on which a template is set. */
+  pathsNear(path: string): readonly string[] {
+    return this.#set.near(path);
   }
 
   /** Returns the template that is set on or above the device, and the path on which it is set. */
@@ -117,9 +125,22 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
 
   /** Unsets the templates that were set within deleted storage groups. */
   unsetWithin(storageGroups: readonly string[]): void {
-    const deleted = new Set(storageGroups);
-    for (const path of this.#set.keys())
-      if (findPrefix(path, (prefix) => deleted.has(prefix)) !== undefined) this.#set.delete(path);
+    for (const path of storageGroups.flatMap((group) => this.#set.within(group))) this.#removePath(path);
+  }
+
+  #addPath(path: string, name: string): void {
+    this.#set.set(path, name);
+    this.#pathsByName.set(name, (this.#pathsByName.get(name) ?? new Set<string>()).add(path));
+  }
+
+  #removePath(path: string): void {
+    this.#pathsByName.get(this.#set.get(path) ?? "")?.delete(path);
+    this.#set.delete(path);
+  }
+
+  #put(template: Template): void {
+    this.#size += sizeOf(template.series) - sizeOf(this.#byName.get(template.name)?.series ?? []);
+    this.#byName.set(template.name, template);
   }
 
   #create({ name, isAligned, series }: Template): ApplyOutcome {
@@ -146,9 +167,9 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     const series = [...template.series, ...added];
     if (sizeOf(series) > MAX_TEMPLATE_SIZE)
       return refusal("TEMPLATE_LIMIT", `template ${name} would take more than 1 MiB with ${series.length} series`);
-    if (this.all.reduce((sum, each) => sum + sizeOf(each.series), sizeOf(added)) > MAX_SIZE_OF_ALL)
+    if (this.#size + sizeOf(added) > MAX_SIZE_OF_ALL)
       return refusal("TEMPLATE_LIMIT", "all templates together would take more than 8 MiB: drop one first");
-    this.#byName.set(name, { ...template, series });
+    this.#put({ ...template, series });
     return DONE;
   }
 
@@ -157,11 +178,13 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
     const series = template.series.filter((one) => !isPrefixPath(measurement, one.measurement));
     if (series.length === template.series.length)
       return refusal("PATH_NOT_FOUND", `template ${template.name} has no series ${measurement}`);
-    this.#byName.set(template.name, { ...template, series });
+    this.#put({ ...template, series });
     return DONE;
   }
 
-  #drop({ name }: Template): ApplyOutcome {
+  #drop({ name, series }: Template): ApplyOutcome {
+    this.#size -= sizeOf(series);
+    this.#pathsByName.delete(name);
     this.#byName.delete(name);
     return DONE;
   }
@@ -175,8 +198,7 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
   #setOnPath({ name }: Template, path: string): ApplyOutcome {
     if (this.#storageGroups.groupOf(path) === undefined)
       return refusal("STORAGE_GROUP_NOT_FOUND", `${path} is not in any storage group: create one for it first`);
-    // Sort, because the map's order differs between nodes that were restored at different times.
-    const [other] = [...this.#set.keys()].filter((one) => isPrefixPath(one, path) || isPrefixPath(path, one)).sort();
+    const [other] = this.pathsNear(path);
     if (other !== undefined)
       return refusal("TEMPLATE_CONFLICT", `template ${this.#set.get(other)} is set on ${other}: a device has only one`);
     if (this.#set.size >= MAX_PATHS)
@@ -184,28 +206,29 @@ export class Templates implements MetaPart<TemplateCommand, StoredTemplates> {
         "TEMPLATE_LIMIT",
         `templates are set on ${MAX_PATHS} paths, which is the limit: set them higher up`,
       );
-    this.#set.set(path, name);
+    this.#addPath(path, name);
     return DONE;
   }
 
   #unset({ name }: Template, path: string): ApplyOutcome {
     if (this.#set.get(path) !== name) return refusal("TEMPLATE_NOT_SET", `template ${name} is not set on ${path}`);
-    this.#set.delete(path);
+    this.#removePath(path);
     return DONE;
   }
 
   store(): StoredTemplates {
     if (this.isEmpty) return {};
-    const paths = Map.groupBy([...this.#set.keys()].sort(), (path) => this.#set.get(path));
-    return { templates: this.all.map((template) => ({ ...template, paths: paths.get(template.name) ?? [] })) };
+    return { templates: this.all.map((template) => ({ ...template, paths: this.pathsOf(template.name) })) };
   }
 
   restore({ templates = [] }: StoredTemplates): void {
     this.#byName.clear();
     this.#set.clear();
+    this.#pathsByName.clear();
+    this.#size = 0;
     for (const { paths, ...template } of templates) {
-      this.#byName.set(template.name, template);
-      for (const path of paths) this.#set.set(path, template.name);
+      this.#put(template);
+      for (const path of paths) this.#addPath(path, template.name);
     }
   }
 }

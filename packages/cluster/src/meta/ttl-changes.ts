@@ -1,17 +1,29 @@
-import { FOREVER_MS, nearestTtlPath, type Ttl, ttlFinder, ttlTopOf } from "@ringtide/common";
+import { FOREVER_MS, nearestTtl, nearestTtlPath, type Ttl, ttlTopOf } from "@ringtide/common";
 import type { ChangedTtl } from "../base/deletion-record.ts";
 
-/** Returns all differences between two lists of TTLs if any device gets a shorter TTL, and otherwise none. */
+/** Returns all differences between two sorted lists of TTLs if any device gets a shorter TTL, and otherwise none. */
 export function shorteningChanges(before: readonly Ttl[], after: readonly Ttl[]): readonly ChangedTtl[] {
-  const earlier = new Map(before.map(({ path, ttlMs }) => [path, ttlMs]));
-  const later = new Map(after.map(({ path, ttlMs }) => [path, ttlMs]));
-  const changes = Array.from(new Set([...earlier.keys(), ...later.keys()]))
+  const changes = differences(before, after);
+  const isShortened = (device: string): boolean =>
+    (nearestTtl(after, device)?.ttlMs ?? FOREVER_MS) < (nearestTtl(before, device)?.ttlMs ?? FOREVER_MS);
+  return changes.some(({ path }) => isShortened(ttlTopOf(path)) || isShortened(`${ttlTopOf(path)}.*`)) ? changes : [];
+}
+
+/** New paths come last. The order is part of the meta state. */
+function differences(before: readonly Ttl[], after: readonly Ttl[]): readonly ChangedTtl[] {
+  // Two lists of the meta state share their unchanged entries, which are usually all but one.
+  const shorter = Math.min(before.length, after.length);
+  let head = 0;
+  while (head < shorter && before[head] === after[head]) head++;
+  let tail = 0;
+  while (head + tail < shorter && before[before.length - 1 - tail] === after[after.length - 1 - tail]) tail++;
+  const middleOf = (ttls: readonly Ttl[]): ReadonlyMap<string, number> =>
+    new Map(ttls.slice(head, ttls.length - tail).map(({ path, ttlMs }) => [path, ttlMs]));
+  const earlier = middleOf(before);
+  const later = middleOf(after);
+  return Array.from(new Set([...earlier.keys(), ...later.keys()]))
     .map((path) => ({ path, beforeMs: earlier.get(path), afterMs: later.get(path) }))
     .filter(({ beforeMs, afterMs }) => beforeMs !== afterMs);
-  const ttlBefore = ttlFinder(before);
-  const ttlAfter = ttlFinder(after);
-  const isShortened = (device: string): boolean => (ttlAfter(device) ?? FOREVER_MS) < (ttlBefore(device) ?? FOREVER_MS);
-  return changes.some(({ path }) => isShortened(ttlTopOf(path)) || isShortened(`${ttlTopOf(path)}.*`)) ? changes : [];
 }
 
 /** Returns TTLs that give each device the longest one that undoing any of the changes could give it. */

@@ -1,9 +1,20 @@
-import { FOREVER_MS, type Precision, supports, TICKS_PER_MS, type Ttl, ticksOf, ttlTopOf } from "@ringtide/common";
+import {
+  FOREVER_MS,
+  PathPattern,
+  type Precision,
+  supports,
+  TICKS_PER_MS,
+  type Ttl,
+  ticksOf,
+  ttlsNear,
+  ttlTopOf,
+} from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { ChangedTtl, Shortage } from "../base/deletion-record.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { HiddenPoints } from "../coordinator/read-view.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
 import { longestAfterUndo } from "../meta/ttl-changes.ts";
@@ -20,6 +31,16 @@ function expiredAt(now: bigint, ttls: readonly Ttl[], precision: Precision): Exp
     const from = now - BigInt(ttlMs) * TICKS_PER_MS[precision];
     return { path, from: from < MIN_FLOOR ? MIN_FLOOR : from };
   });
+}
+
+/** Returns the TTLs that may apply to a device with a matching series, or to one nested in it. */
+function ttlsOfPatterns(ttls: readonly Ttl[], patterns: readonly string[]): readonly Ttl[] {
+  const tops = new Set<string>();
+  for (const text of patterns) {
+    const { isExact, nodes, prefixPath } = new PathPattern(text);
+    tops.add(isExact && nodes.length > 2 ? nodes.slice(0, -1).join(".") : prefixPath);
+  }
+  return tops.has("root") ? ttls : Array.from(new Set(Array.from(tops).flatMap((top) => ttlsNear(ttls, top))));
 }
 
 /** A listed TTL change that has not been undone. */
@@ -69,9 +90,11 @@ export class Expiry {
   }
 
   /** The expired points that reads hide. */
-  hidden(): Expired[] {
+  hidden(): HiddenPoints {
     const { nowMs } = this;
-    return nowMs === undefined ? [] : this.#at(nowMs, this.#parts.metaState.ttls);
+    const { ttls } = this.#parts.metaState;
+    return (patterns) =>
+      nowMs === undefined || ttls.length === 0 ? [] : this.#at(nowMs, ttlsOfPatterns(ttls, patterns));
   }
 
   /**

@@ -63,7 +63,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
   };
   const router = new DataRouter({
     ...{ self: 1, clock: systemClock, metaState, coordinator, time: { nowTicks: () => 1n } },
-    expiry: { hidden: () => [], nowMs: undefined },
+    expiry: { hidden: () => () => [], nowMs: undefined },
     logger: nullLogger,
     metrics: createMetrics(),
     clusterStatus: unexpected,

@@ -1,17 +1,16 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { TICKS_PER_MS, ticksOf, ttlFinder } from "@ringtide/common";
+import { TICKS_PER_MS, ticksOf } from "@ringtide/common";
 import type { TopicCount } from "@ringtide/session";
 import { EventCounts } from "./event-counts.ts";
 import type { ParsedRows } from "./parsed-rows.ts";
 
 /** Returns the rows of a batch that are older than the TTL of their device. */
 export function expiredRows(batch: ParsedRows, { metaState, time, record }: ClusterApi): readonly number[] {
-  const ttlMsOf = ttlFinder(metaState.ttls);
   const { agreedMs } = time;
   if (agreedMs === undefined) return [];
   const now = ticksOf(agreedMs, record.precision);
   return batch.devices.flatMap((device, row) => {
-    const ttlMs = ttlMsOf(device);
+    const ttlMs = metaState.ttlMsOf(device);
     return ttlMs !== undefined && batch.timeOf(row) < now - BigInt(ttlMs) * TICKS_PER_MS[record.precision] ? row : [];
   });
 }

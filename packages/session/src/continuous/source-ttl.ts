@@ -2,11 +2,11 @@ import type { ClusterApi } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   isWildcard,
-  nearestTtlFinder,
+  nearestTtl,
   splitSeries,
   type Ttl,
   ticksOf,
-  ttlFinder,
+  ttlsNear,
   ttlTopOf,
 } from "@ringtide/common";
 import { earlier, type ResultSources, type SourcedColumn } from "@ringtide/query";
@@ -25,27 +25,24 @@ type Cluster = Pick<ClusterApi, "metaState" | "expiry">;
  * `root`, and those in a storage group that does not exist yet as having `default_ttl`.
  */
 export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Cluster): readonly Ttl[] {
-  const { ttls, storageGroups } = metaState;
-  const nearestOf = nearestTtlFinder(ttls.map((ttl) => [ttl.path, ttl]));
+  const { ttls } = metaState;
   const found = new Map<string, Ttl>();
   const add = (device: Pattern) => {
     const path = device.map((node) => (node === "**" ? "*" : node)).join(".");
     const group = device.slice(0, 2).join(".");
     const isNew = expiry.defaultTtlMs !== undefined && metaState.storageGroupOf(path) === undefined;
-    const nearest = nearestOf(path) ?? { path: "root", ttlMs: FOREVER_MS };
+    const nearest = nearestTtl(ttls, path) ?? { path: "root", ttlMs: FOREVER_MS };
     const ttl = isNew ? { path: group, ttlMs: expiry.defaultTtlMs ?? FOREVER_MS } : nearest;
     found.set(ttl.path, ttl);
   };
-  let tops: readonly string[] | undefined;
   for (const device of new Map(patterns.map((nodes) => [nodes.slice(0, -1).join("."), nodes.slice(0, -1)])).values()) {
     const wildcard = device.findIndex(isWildcard);
     if (wildcard < 0) {
       add(device);
       continue;
     }
-    tops ??= [...storageGroups, ...ttls.map(({ path }) => ttlTopOf(path))];
-    const prefix = device.slice(0, wildcard).join(".");
-    const near = tops.filter((top) => top.startsWith(prefix) || prefix.startsWith(top));
+    const prefix = device.slice(0, wildcard).join(".") || "root";
+    const near = [...metaState.storageGroupsNear(prefix), ...ttlsNear(ttls, prefix).map(({ path }) => ttlTopOf(path))];
     const narrowed = near.flatMap((top) => below(nodesOfTarget(top), device));
     for (const one of narrowed) add(one);
     // Every device is in a storage group, so the pattern itself matters only if it matches none of them.
@@ -140,7 +137,11 @@ export class SourceExpiry {
     this.#ofSets =
       hasKeyedTargets(select) || readsOtherDevices ? { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs } : undefined;
     this.#hasPlainSets = hasPlainSets(select);
-    this.#ttlMsOf = ttlFinder(options.cluster.metaState.ttls);
+    const { ttls } = options.cluster.metaState;
+    this.#ttlMsOf = (device) => {
+      const ttlMs = nearestTtl(ttls, device)?.ttlMs;
+      return ttlMs === FOREVER_MS ? undefined : ttlMs;
+    };
     this.#options = options;
   }
 

@@ -12,7 +12,6 @@ import {
   type ErrorCode,
   hasCode,
   isNode,
-  isPrefixPath,
   PathPattern,
   type Privilege,
   pathWeight,
@@ -131,7 +130,7 @@ export class TemplateChanges {
     const { cluster } = this.#options;
     const { metaState, coordinator, data } = cluster;
     const template = metaState.templates.named(name);
-    const isTaken = metaState.templates.pathsOf(undefined).some((set) => overlap(set, path));
+    const isTaken = metaState.templates.pathsNear(path).length > 0;
     // In all other cases, the meta group rejects the command or recognizes a retry.
     if (template !== undefined && !isTaken) {
       const { templatesAreStrict } = session.dialect.writes;
@@ -313,10 +312,6 @@ function seriesOf({ measurement, type: name, isAligned, ...given }: TemplateColu
   const type = SeriesType[name];
   const format = shownFormat({ ...given, type: storedType(type) });
   return { measurement, type, ...format, ...(isAligned && !isNode(measurement) && { isAligned }) };
-}
-
-function overlap(a: string, b: string): boolean {
-  return isPrefixPath(a, b) || isPrefixPath(b, a);
 }
 
 /** False if the pattern matches nothing at or below the path. */

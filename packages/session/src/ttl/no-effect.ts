@@ -1,4 +1,4 @@
-import { asRingtideError, nearestTtlPath } from "@ringtide/common";
+import { asRingtideError, nearestTtl } from "@ringtide/common";
 import { firstFound, pathsFound, type SearchOptions } from "../templates/search.ts";
 import type { TtlChange, TtlScope } from "./scope.ts";
 
@@ -20,14 +20,14 @@ export async function findNoEffect(
   options: SearchOptions,
 ): Promise<NoEffect | undefined> {
   const { metaState } = options.cluster;
-  const ttlPaths = new Set(metaState.ttls.map(({ path }) => path));
+  const { ttls } = metaState;
   const changed = new Set(scope.paths);
-  const applies = (device: string) => changed.has(nearestTtlPath(ttlPaths, device) ?? "");
+  const applies = (device: string) => changed.has(nearestTtl(ttls, device)?.path ?? "");
   if (scope.groupsBelow.length > 0 && !scope.groupsBelow.some((group) => applies(group) || applies(`${group}.*`)))
     return { note: `this TTL has no effect now: every database below ${change.path} has a TTL of its own` };
   // An existing storage group cannot be a typo, and often gets its TTL while still empty.
   const namesGroups =
-    scope.groupsBelow.length > 0 || change.path === "root" || metaState.storageGroups.includes(change.path);
+    scope.groupsBelow.length > 0 || change.path === "root" || metaState.storageGroupOf(change.path) === change.path;
   if (!change.mayRead || (namesGroups && scope.nearer.length === 0)) return undefined;
   try {
     return await searchDevices(change, applies, { ...options, queryTimeoutMs: SEARCH_TIMEOUT_MS });

@@ -1,4 +1,13 @@
-import { FOREVER_MS, listed, nearestTtlPath, TICKS_PER_MS, type Ttl, ttlText, ttlTopOf } from "@ringtide/common";
+import {
+  FOREVER_MS,
+  listed,
+  nearestTtlPath,
+  TICKS_PER_MS,
+  type Ttl,
+  ttlsNear,
+  ttlText,
+  ttlTopOf,
+} from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import type { SearchOptions } from "../templates/search.ts";
 import { MAX_LISTED, type TtlChange, type TtlScope } from "./scope.ts";
@@ -19,14 +28,14 @@ export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, op
   ];
 }
 
-/** `earlier` holds the TTLs from before the statement. */
+/** `earlier` holds the TTLs near the path from before the statement. */
 export function notesOnUnset(
   { path, zone }: TtlChange,
   earlier: readonly Ttl[],
   scope: TtlScope,
   options: SearchOptions,
 ): string[] {
-  const byPath = new Map(options.cluster.metaState.ttls.map((ttl) => [ttl.path, ttl.ttlMs]));
+  const byPath = new Map(ttlsNear(options.cluster.metaState.ttls, path).map((ttl) => [ttl.path, ttl.ttlMs]));
   const hasRemoved = earlier.some((ttl) => !byPath.has(ttl.path));
   const notes = hasRemoved ? [] : [`${path} had no TTL of its own, so nothing has changed`];
   const inheritedBy = (one: string) => {

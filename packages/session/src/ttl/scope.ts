@@ -1,5 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { findPrefix, isPrefixPath, type Ttl, ttlTopOf } from "@ringtide/common";
+import { findPrefix, isPrefixPath, type Ttl, ttlsNear, ttlTopOf } from "@ringtide/common";
 import type { StatementOf } from "../access/needs.ts";
 
 /** A TTL change by SET TTL, UNSET TTL, CREATE DATABASE or ALTER DATABASE, with the context for its notes. */
@@ -22,7 +22,9 @@ export interface TtlScope {
 export const MAX_LISTED = 5;
 
 /** Follows the rules by which the meta group applies the change; see `cluster/src/meta/storage-groups.ts`. */
-export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: ClusterApi["metaState"]): TtlScope {
+export function scopeOf({ path, reach }: TtlChange, metaState: ClusterApi["metaState"]): TtlScope {
+  const storageGroups = metaState.storageGroupsNear(path);
+  const ttls = ttlsNear(metaState.ttls, path);
   const groupsBelow = storageGroups.filter((group) => group !== path && isPrefixPath(path, group));
   const own = storageGroups.includes(path)
     ? path
