@@ -87,3 +87,23 @@ it("remembers the cluster version across a crash, so that no leader writes entri
   await stores.pop()?.close();
   expect((await open("newer")).state.clusterVersion).toBe(3);
 });
+
+it("a large state is not written for each new role, but at once when access is withdrawn", async () => {
+  let writes = 0;
+  const store = await open("large", () => writes++);
+  apply(store, 1, 2000);
+  await store.close();
+  store.checkpoint();
+  await store.close();
+  writes = 0;
+  for (let index = 2001; index <= 2020; index++) {
+    applyCommand(store, index, { kind: "createRole", role: `r${index}` });
+    await store.close();
+  }
+  expect(writes).toBe(0);
+  expect(store.lacksAccess).toBe(true);
+  applyCommand(store, 2021, { kind: "dropRole", role: "r2001" });
+  await store.close();
+  expect(store.checkpointIndex).toBe(2021);
+  expect(store.lacksAccess).toBe(false);
+});
