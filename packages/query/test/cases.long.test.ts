@@ -132,7 +132,7 @@ for (const path of globSync(`${import.meta.dirname}/cases/*.txt`).sort())
         for (const { name, storage, threads, hasLittleMemory, clusterVersion } of VARIANTS) {
           if ((clusterVersion ?? since) < since || only?.includes(name) === false) continue;
           const cluster = new RecordingCluster((stored.get(storage) as Engines).engines, storageGroups);
-          cluster.clusterVersion = clusterVersion ?? Math.max(cluster.clusterVersion, since);
+          cluster.clusterVersion = clusterVersion ?? 6;
           if (threads !== undefined) cluster.threads = eagerThreads(TASK_VALUES, threads);
           if (hasLittleMemory) cluster.maxMemoryBytes = memoryBytes;
           const lines = await run(cluster, textCase);

@@ -104,9 +104,9 @@ it("no syntactically valid SELECT fails with INTERNAL", async () => {
   let answered = 0;
   const runs = amount(600, 120_000);
   for (let run = 0; run < runs; run++) {
-    const usesNewer = run % 2 === 1;
-    const sql = wildSelect(dice, { usesNewer });
-    const dialect = usesNewer && dice.chance(0.7) ? "ringtide" : dice.pick(DIALECTS);
+    const usesUnmodeled = run % 2 === 1;
+    const sql = wildSelect(dice, { usesUnmodeled });
+    const dialect = usesUnmodeled && dice.chance(0.7) ? "ringtide" : dice.pick(DIALECTS);
     cluster.computesHere = dice.chance(0.2);
     const outcome = await cluster
       .rows(sql, "UTC", dialect)

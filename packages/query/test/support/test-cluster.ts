@@ -71,7 +71,7 @@ export class TestCluster implements QueryCluster {
   readonly readers: Map<GroupNumber, EngineReader>;
   readonly #storageGroups: readonly string[];
   maxMemoryBytes = 64 << 20;
-  clusterVersion = 5;
+  clusterVersion?: number;
   /** Replicas only send rows. */
   computesHere = false;
   maxFleetColumns: number | undefined;

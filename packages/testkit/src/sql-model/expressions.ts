@@ -93,6 +93,12 @@ function called(call: Call, row: Row): Cell {
   }
   if (name === "is null") return { type: "BOOLEAN", value: cells[0]?.value === null };
   if (name === "case" || name === "case of") return chosen(call, row);
+  if (name === "coalesce") return coalesced(cells);
+  if (name === "nullif") {
+    const [cell, marker] = cells as [Cell, Cell];
+    const isMarker = Number.isNaN(marker.value) ? Number.isNaN(cell.value) : compared("=", call.inputs, row);
+    return isMarker === true ? { type: cell.type, value: null } : cell;
+  }
   if (name in SIGNS) return { type: "BOOLEAN", value: compared(name as Sign, call.inputs, row) };
   const rule = RULES[name];
   if (rule === undefined) throw new Error(`the model does not know ${name}`);
@@ -120,6 +126,17 @@ function chosen({ function: name, inputs }: Call, row: Row): Cell {
   const value = found === undefined ? null : valueIn(found, row).value;
   if (type === "TEXT" || type === "STRING") return { type: "TEXT", value };
   if (["BOOLEAN", "DATE", "TIMESTAMP", "BLOB"].includes(type)) return { type, value };
+  return { type: "DOUBLE", value: value === null ? null : Number(value) };
+}
+
+/** Returns the first value that is not null, in a type that can hold all of them. */
+function coalesced(cells: readonly Cell[]): Cell {
+  const { type } = cells[0] as Cell;
+  const value = cells.find((cell) => cell.value !== null)?.value ?? null;
+  const areAll = (...types: readonly TypeName[]): boolean => cells.every((cell) => types.includes(cell.type));
+  if (areAll(type)) return { type, value };
+  if (areAll("TEXT", "STRING")) return { type: "TEXT", value };
+  if (areAll("INT32", "INT64")) return { type: "INT64", value: value === null ? null : BigInt(value) };
   return { type: "DOUBLE", value: value === null ? null : Number(value) };
 }
 
@@ -182,6 +199,10 @@ interface Rule {
 
 function ofNumbers(value: (...numbers: number[]) => number): Rule {
   return { type: "DOUBLE", value: (cells) => value(...cells.map((cell) => Number(cell.value))) };
+}
+
+function ofBits(value: (a: bigint, b: bigint) => bigint): Rule {
+  return { type: "INT64", value: ([a, b]) => value(BigInt(a?.value ?? 0), BigInt(b?.value ?? 0)) };
 }
 
 /** For functions that keep the type. JavaScript computes with bigints as with numbers. */
@@ -250,6 +271,9 @@ const RULES: Partial<Readonly<Record<FunctionName, Rule>>> = {
   tanh: ofNumbers(Math.tanh),
   degrees: ofNumbers((a = 0) => a * (180 / Math.PI)),
   radians: ofNumbers((a = 0) => a / (180 / Math.PI)),
+  bitwise_and: ofBits((a, b) => a & b),
+  bitwise_or: ofBits((a, b) => a | b),
+  bitwise_xor: ofBits((a, b) => a ^ b),
   not: { type: "BOOLEAN", value: ([cell]) => cell?.value !== true },
   string_contains: ofTexts("BOOLEAN", ([text = ""], { s = "" }) => text.includes(s)),
   length: ofTexts("INT32", ([text = ""]) => characters(text).length),

@@ -18,7 +18,7 @@ import { SeriesType, typedAs } from "@ringtide/tsfile";
 import { type Clauses, clausesText } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { valueIn } from "./expressions.ts";
-import { isModeled } from "./modeled-functions.ts";
+import { isModeled, pairsSeries } from "./modeled-functions.ts";
 import { TYPES } from "./random-expressions.ts";
 import type { Question } from "./random-selects.ts";
 import { MEASUREMENTS, type RandomData, randomValue } from "./random-series.ts";
@@ -245,7 +245,8 @@ export function placedCall(
   // The model has only levels, which pair the series of different devices. The composition matrix covers several devices.
   const isOfOneDevice =
     groupBy?.includes(BY_TAGS) === true && result !== undefined && needsRowsOfDevices(expressionOf(value));
-  const from = isOfOneDevice || devices === undefined ? DEVICES.slice(0, 1) : DEVICES;
+  const isPaired = devices === "joined" && result !== undefined && pairsSeries(expressionOf(value));
+  const from = isOfOneDevice || isPaired || devices === undefined ? DEVICES.slice(0, 1) : DEVICES;
   const clauses = { fill: [], orderBy: [], ...pieces.clauses };
   const byDevice = devices === "aligned";
   const sql = [
@@ -292,6 +293,7 @@ function isAllowed(
   dialect: DialectName,
 ): boolean {
   const names = functionsIn(value);
+  if (dialect !== "ringtide" && names.includes("lag")) return false;
   if (Object.values(IN_ROWS).includes(place)) {
     const isFilter = where !== undefined && functionsIn(expressionOf(where)).some(isChoice);
     // Alone in SELECT, an aggregate gives one row.
@@ -302,7 +304,7 @@ function isAllowed(
   if (groupBy.includes(BY_TAGS)) {
     const isPlain =
       dialect === "iotdb-1"
-        ? items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+(?:, \w+)?\)$/.test(item))
+        ? items.every((item) => /^(?!count_if|count_time|m.._by|corr)\w+\(\w+(?:, \w+)?\)$/.test(item))
         : value.kind === "call" && isAggregate(value.function) && value.inputs.every(({ kind }) => kind !== "call");
     return isPlain && names.some(isAggregate);
   }

@@ -1,13 +1,29 @@
-import { supports } from "@ringtide/common";
-import { entryOf, type FunctionName, OF_ROWS } from "@ringtide/sql";
+import { callsIn, type Expression, entryOf, type FunctionName, OF_ROWS, seriesIn } from "@ringtide/sql";
+
+/** These depend on the session's time zone or dialect. `query/test/local-time.test.ts` covers them. */
+const OF_TIME: readonly FunctionName[] = [
+  "minute",
+  "hour",
+  "day_of_week",
+  "day",
+  "month",
+  "year",
+  "date_trunc",
+  "to_timestamp",
+];
 
 /**
- * The general model covers the functions of release 0.4.0, because test/upgrade/same-results also sends its queries to
- * that release. Later functions have their own tests.
+ * The general model computes a result from the rows in the query's range. Held values and `time_shift` also read other
+ * rows, and OVER other partitions, so they have their own models and tests.
  */
 export function isModeled(name: FunctionName): boolean {
-  const { since } = entryOf(name);
-  return since === undefined || supports({ clusterVersion: 4 }, since);
+  const { kind, reads } = entryOf(name);
+  return reads === undefined && !["held", "shift", "over"].includes(kind) && !OF_TIME.includes(name);
 }
 
 export const MODELED_OF_ROWS: readonly FunctionName[] = OF_ROWS.filter(isModeled);
+
+/** True if the expression pairs the series of each device. The model combines them, so it can take only one device. */
+export function pairsSeries(expression: Expression): boolean {
+  return callsIn(expression).some((call) => ["coalesce", "corr"].includes(call.function) && seriesIn(call).length > 1);
+}

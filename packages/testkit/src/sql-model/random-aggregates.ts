@@ -8,7 +8,7 @@ import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
 /** Aggregates that depend on adjacent rows or on several series. GROUP BY LEVEL does not support them. */
-const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
+const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by", "corr"];
 const RANKED: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE", "STRING", "DATE", "TIMESTAMP"];
 
 const MODELED = AGGREGATES.filter(isModeled);
@@ -27,7 +27,7 @@ export function plainAggregate(dice: Dice, subject: Subject, joinsLevels: boolea
   const series = (of: TypeName) => columnOf(dice.pick(subject.measurements[of]));
   const name = dice.pick(namesFor(joinsLevels).filter((one) => takes(one, type)));
   const isOfAll = (name === "count" || name === "count_time") && dice.chance(0.3);
-  return called(dice, name, [isOfAll ? columnOf("*") : series(type)], () => series(dice.pick(RANKED)));
+  return called(dice, name, [isOfAll ? columnOf("*") : series(type)], (of) => series(dice.pick(of)));
 }
 
 /** Draws an aggregate with the given result type. Its input may be an expression, except with GROUP BY LEVEL. */
@@ -46,14 +46,18 @@ export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsL
       (one) => isSelectable(one) && (name !== "count_if" || isCondition(one)),
     );
   const looksAround = !joinsLevels && dice.chance(0.1);
-  return called(dice, name, [looksAround ? ofSameType(dice, subject, dice.pick(types)) : inputOf(types)], () =>
-    inputOf(RANKED),
-  );
+  return called(dice, name, [looksAround ? ofSameType(dice, subject, dice.pick(types)) : inputOf(types)], inputOf);
 }
 
-function called(dice: Dice, name: FunctionName, [first]: [Expression], second: () => Expression): Call {
+function called(
+  dice: Dice,
+  name: FunctionName,
+  [first]: [Expression],
+  second: (types: readonly TypeName[]) => Expression,
+): Call {
   const call = { kind: "call", function: name, typed: name } as const;
-  if (name === "max_by" || name === "min_by") return { ...call, inputs: [first, second()] };
+  if (name === "max_by" || name === "min_by") return { ...call, inputs: [first, second(RANKED)] };
+  if (name === "corr") return { ...call, inputs: [first, second(entryOf(name).takes[1]?.types ?? [])] };
   if (name === "percentile") {
     const percent = dice.pick(["0", "10", "50", "62.5", "95", "100"]);
     return { ...call, inputs: [first], parameters: new Map([["percent", percent]]) };

@@ -16,6 +16,12 @@ export const TYPES: readonly TypeName[] = ["BOOLEAN", ...NUMBERS, ...WORDS, "DAT
 /** Both inputs of a comparison come from one of these type families. Numbers are more frequent. */
 const ORDERED: readonly (readonly TypeName[])[] = [NUMBERS, NUMBERS, WORDS, ["DATE"], ["TIMESTAMP", "INT64"]];
 const KINDS: readonly (readonly TypeName[])[] = [...ORDERED, ["BOOLEAN"], ["BLOB"]];
+/** The input types that `coalesce` converts to each result type, if there are others than itself. */
+const MIXED_IN_COALESCE: Partial<Record<TypeName, readonly TypeName[]>> = {
+  INT64: ["INT32", "INT64"],
+  DOUBLE: NUMBERS,
+  TEXT: WORDS,
+};
 const WITH_CONSTANTS = ["BOOLEAN", "INT64", "DOUBLE", "TEXT", "BLOB"] as const;
 type ConstantType = (typeof WITH_CONSTANTS)[number];
 
@@ -75,6 +81,14 @@ function randomInputs(
       const constants = kind.filter(hasConstants);
       const member = () => (kind.includes("DATE") ? writtenDate(dice) : constantOf(dice, dice.pick(constants)));
       return [of(kind), ...some(dice, member)];
+    }
+    case "coalesce": {
+      const others = MIXED_IN_COALESCE[type] ?? [type];
+      return dice.shuffled([varying(() => of([type])), ...some(dice, () => of(others))]);
+    }
+    case "nullif": {
+      const constants = KINDS.find((types) => types.includes(type))?.filter(hasConstants) ?? [];
+      return [varying(() => of([type])), type === "DATE" ? writtenDate(dice) : constantOf(dice, dice.pick(constants))];
     }
     case "case":
     case "case of": {

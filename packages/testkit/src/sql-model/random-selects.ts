@@ -4,6 +4,7 @@ import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { textOf } from "./expression-text.ts";
 import { literal } from "./model.ts";
+import { pairsSeries } from "./modeled-functions.ts";
 import { aggregateOf, plainAggregate } from "./random-aggregates.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
 import { type Grouping, randomGrouping } from "./random-groupings.ts";
@@ -52,8 +53,9 @@ export function randomSelect(dice: Dice, subject: Subject): Question {
 
 export function selectWith(dice: Dice, subject: Subject, outline: Outline): Question {
   const { isAggregated, isPlain, byDevice, from, devices, levelShare, timeShare } = outline;
-  const hasFew = (one: Expression) => devices ** seriesTexts(one).length <= MOST_COMBINATIONS;
   const isFewDevices = byDevice || devices === 1;
+  const hasFew = (one: Expression) =>
+    devices ** seriesTexts(one).length <= MOST_COMBINATIONS && (isFewDevices || !pairsSeries(one));
   const grouping =
     isAggregated && dice.chance(0.7)
       ? randomGrouping(dice, subject, { byDevice, isFewDevices, levelShare })

@@ -1,5 +1,5 @@
 import { type Expression, resultTypeOf } from "@ringtide/sql";
-import { type Row, valueIn } from "./expressions.ts";
+import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { type Point, SERIES_RULES } from "./series-functions.ts";
 
 /** True if the expression contains a multi-point function, that is, one that uses more than the current point. */
@@ -30,12 +30,18 @@ export function withSeriesColumns(
       inputType === undefined
         ? "TEXT"
         : resultTypeOf(call.function, [{ type: inputType, name: "the input" }], call.parameters);
+    const seesNulls = call.parameters?.get("ignoreNull")?.toLowerCase() === "false";
     const points = left.flatMap(({ time }, at): Point[] => {
       const value = cells[at]?.value ?? null;
       return value === null ? [] : [[time, value]];
     });
-    const results = new Map(rule(points, Object.fromEntries(call.parameters ?? []), inputType ?? "TEXT"));
-    if (call.parameters?.get("ignoreNull")?.toLowerCase() === "false")
+    const results = new Map<bigint, Cell["value"]>(
+      rule(points, Object.fromEntries(call.parameters ?? []), inputType ?? "TEXT"),
+    );
+    if (seesNulls && call.function === "lag") {
+      const rows = Number(call.parameters?.get("rows") ?? 1);
+      for (const [at, { time }] of left.entries()) results.set(time, cells[at - rows]?.value ?? null);
+    } else if (seesNulls)
       for (const [at, { time }] of left.entries()) if (cells[at - 1]?.value === null) results.delete(time);
     const name = `#${count++} ${call.function}`;
     left = left.map(({ time, series }) => {

@@ -232,6 +232,8 @@ export const SERIES_RULES: Readonly<Record<string, Rule>> = {
       return [time, sum];
     });
   },
+  lag: (points, { rows = "1" }) =>
+    points.slice(Number(rows)).map(([time], at): Point => [time, (points[at] as Point)[1]]),
   top_k: best(1),
   bottom_k: best(-1),
   zero_count: runs(true, count),

@@ -13,6 +13,7 @@ const PARAMETERS: Readonly<Record<string, (dice: Dice) => Parameters>> = {
   non_negative_derivative: (dice) => ({ ...unit(dice), ...decreases(dice) }),
   non_negative_difference: decreases,
   moving_average: (dice) => ({ points: dice.pick(["1", "2", "3", "7"]) }),
+  lag: (dice) => (dice.chance(0.3) ? {} : { rows: small(dice) }),
   top_k: bestPoints,
   bottom_k: bestPoints,
   zero_count: limits,

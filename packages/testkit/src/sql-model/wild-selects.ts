@@ -20,21 +20,21 @@ const TAG_TESTS = ["TAGS(site) = 'a'", "TAGS(none) IS NULL", "TAGS(site) != t1",
 const ALIGNMENTS = ["DEVICE", "DEVICE", "DEVICE", "TAGS(site)", "TAGS(site)", "TAGS()", "TAGS(none, site)"];
 const ODD_VALUES = ["", "0", "1", "-1", "0.5", "1e400", "9223372036854775807", "-9223372036854775808", "x1", "FALSE"];
 const ODD_PARAMETERS = [...ODD_VALUES, "DATE", "BLOB", "timestamp", "SUM", ">=2", "<>1", "("];
-const NEWER_FUNCTIONS = ALL_FUNCTIONS.filter((name) => !isModeled(name));
+const UNMODELED = ALL_FUNCTIONS.filter((name) => !isModeled(name));
 
-/** The random source of a statement, and whether it may use what release 0.4.0 lacks. */
+/** The random source of a statement, and whether it may use the functions that the model lacks. */
 interface Choices {
   readonly dice: Dice;
-  readonly usesNewer: boolean;
+  readonly usesUnmodeled: boolean;
 }
 
 function isScalar(name: FunctionName): boolean {
   return !isAggregate(name) && !isChoice(name);
 }
 
-function pickFunction({ dice, usesNewer }: Choices, isOfKind: (name: FunctionName) => boolean): FunctionName {
-  const newer = usesNewer && dice.chance(0.5) ? NEWER_FUNCTIONS.filter(isOfKind) : [];
-  return dice.pick(newer.length > 0 ? newer : FUNCTIONS.filter(isOfKind));
+function pickFunction({ dice, usesUnmodeled }: Choices, isOfKind: (name: FunctionName) => boolean): FunctionName {
+  const unmodeled = usesUnmodeled && dice.chance(0.5) ? UNMODELED.filter(isOfKind) : [];
+  return dice.pick(unmodeled.length > 0 ? unmodeled : FUNCTIONS.filter(isOfKind));
 }
 
 function call(dice: Dice, name: FunctionName, input: (series: string) => string): string {
@@ -60,9 +60,9 @@ function expression(choices: Choices, isAggregated: boolean, depth: number, seri
     : call(dice, pickFunction(choices, isAggregate), inner(false));
 }
 
-export function wildSelect(dice: Dice, { usesNewer } = { usesNewer: false }): string {
+export function wildSelect(dice: Dice, { usesUnmodeled } = { usesUnmodeled: true }): string {
   const isAggregated = dice.chance(0.6);
-  const value = (aggregated = isAggregated) => expression({ dice, usesNewer }, aggregated, dice.below(3));
+  const value = (aggregated = isAggregated) => expression({ dice, usesUnmodeled }, aggregated, dice.below(3));
   const test = (aggregated: boolean) => `${value(aggregated)}${dice.pick(["", " > 0", " IS NULL", " IS NOT NULL"])}`;
   const maybe = (share: number, text: () => string) => (dice.chance(share) ? text() : "");
   const windows = () => dice.pick(dice.chance(0.6) ? WINDOWS : CLOCKS);

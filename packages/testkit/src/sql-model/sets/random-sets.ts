@@ -105,7 +105,9 @@ function partsOf(expression: Expression): readonly Expression[] {
 function isAllowed(question: Question, data: RandomData): boolean {
   const { items, having, where, tagCondition, from, clauses, isAggregated } = question;
   const parts = [...items, ...(having ? [having] : [])].flatMap(partsOf);
-  if (parts.some((part) => part.kind === "call" && entryOf(part.function).kind === "choice")) return false;
+  const calls = parts.filter((part) => part.kind === "call");
+  // `lag` of a series treats each device of a set separately.
+  if (calls.some(({ function: name }) => entryOf(name).kind === "choice" || name === "lag")) return false;
   const tests = where === undefined ? [] : partsOf(where);
   const namesIn = (all: readonly Expression[]) =>
     all.flatMap((part) => (part.kind === "series" && !part.path.isTag ? [part.path.text] : []));
