@@ -38,11 +38,6 @@ export interface QueryCluster {
   askLater?<T>(ask: (cluster: QueryCluster) => Promise<T>): Promise<T>;
   /** True if `run` would most likely use a local replica. Rows are then sent unencoded rather than as blocks. */
   isLocal?(group: GroupNumber): boolean;
-  /**
-   * At version 1, nodes of 0.1.0 may be members, and queries return the same results as those nodes. If omitted, all
-   * members support every feature of this node.
-   */
-  readonly clusterVersion?: number;
   /** The subtrees that the query may read; it behaves as if no other series existed. If omitted, all are visible. */
   readonly visible?: readonly string[] | undefined;
   /** Returns the storage groups that are visible to the query. */
@@ -181,7 +176,7 @@ export interface Received {
   readonly groups: number;
   readonly series: number;
   readonly bytes: number;
-  /** Set only if the query is traced and all replicas support counting blocks. */
+  /** Set only if the query is traced. */
   readonly blocks: ReadBlocks | undefined;
 }
 

@@ -4,7 +4,7 @@ import type { SeriesType } from "@ringtide/tsfile";
 export interface FillRule {
   readonly type: SeriesType | undefined;
   /** `untilLast` fills with the previous value, but only if a later point exists. */
-  readonly method: "previous" | "weighted" | "linear" | "untilLast";
+  readonly method: "previous" | "linear" | "untilLast";
   readonly before: bigint | undefined;
   readonly after: bigint | undefined;
 }

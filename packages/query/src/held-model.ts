@@ -28,7 +28,7 @@ export interface TimelineSpec extends TimelineRules {
   readonly windows: WindowSpec | undefined;
 }
 
-/** Tells a replica to aggregate held values. Requires the feature `heldValues`. */
+/** Tells a replica to aggregate held values. */
 export interface HeldAggregation extends TimelineRules {
   /** Replaces the predicate. Its series are measurements, and it filters each device separately. */
   readonly where: Expression | undefined;
@@ -36,7 +36,7 @@ export interface HeldAggregation extends TimelineRules {
   readonly inputs: ReadonlyMap<number, Expression>;
 }
 
-/** Asks a replica for the raw rows around a range that its meters depend on. Requires the feature `meters`. */
+/** Asks a replica for the raw rows around a range that its meters depend on. */
 export interface RawMeters {
   readonly range: TimeRange;
   readonly now: bigint;

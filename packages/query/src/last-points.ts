@@ -13,7 +13,7 @@ import {
 /** Larger SELECT LAST results are sent as ordinary batches of rows. */
 export const MAX_NAMED_POINTS = 16_384;
 
-/** Tells a replica that the coordinator accepts last points separately from their names (cluster version 3). */
+/** Tells a replica that the coordinator accepts last points separately from their names. */
 export interface TakesPoints {
   /** The maximum combined size of names and points for this format. */
   readonly roomBytes: number;

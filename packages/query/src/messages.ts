@@ -84,7 +84,7 @@ export interface MergedRun extends Omit<DeviceRun, "part"> {
   readonly part: DevicePart;
 }
 
-/** A replica's work for ALIGN BY TAGS. Requires the feature `tagSets`. */
+/** A replica's work for ALIGN BY TAGS. */
 export interface SetsOperation {
   readonly kind: "sets";
   readonly keys: readonly string[];

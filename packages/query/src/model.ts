@@ -62,7 +62,7 @@ export interface ExpressionLeaf {
 
 type Quantifier = "every" | "some";
 
-/** How a query uses tags. With it, the nodes `key:value` of a device's path are tags. Requires cluster version 4. */
+/** How a query uses tags. With it, the nodes `key:value` of a device's path are tags. */
 export interface PathTags {
   /** Chooses the series. Its `series` are tag keys, and a missing tag is the empty text. */
   readonly condition: Predicate | undefined;
@@ -74,7 +74,7 @@ export interface PathTags {
   readonly wildcardTypes?: readonly SeriesType[] | undefined;
   /**
    * The `skipKey`s of the series that are not read. Even if it is empty, the replica checks the predicate's types before
-   * its first message, while the coordinator can still restart the query. Requires the feature `skippedSeries`.
+   * its first message, while the coordinator can still restart the query.
    */
   readonly skipped?: ReadonlySet<string> | undefined;
   /**
@@ -82,7 +82,7 @@ export interface PathTags {
    * feature `heldValues`.
    */
   readonly companions?: readonly string[];
-  /** See `SelectStatement`. Requires the feature `tables`. */
+  /** See `SelectStatement`. */
   readonly rowMarker?: string;
 }
 
@@ -157,29 +157,22 @@ export interface Fragment extends AskedProperties {
    * bytes. If undefined, rows are sent unencoded.
    */
   readonly compact: EncoderVersion | undefined;
-  /** Asks the replica to identify the columns of an aggregate. Not supported by 0.1.0. */
-  readonly namesColumns: boolean;
-  /** Asks the replica for the creation order of the series. Not supported by 0.1.0. */
+  /** Asks the replica for the creation order of the series. */
   readonly numbersSeries: boolean;
-  /** Asks the replica to count the blocks that it reads. Supported from cluster version 3. */
+  /** Asks the replica to count the blocks that it reads. */
   readonly countsBlocks: boolean;
-  /** See `PathPattern.ignoresQuotes`. The coordinator decides, so that all replicas match the same series. */
-  readonly ignoresQuotes?: boolean;
   readonly takesPoints?: TakesPoints | undefined;
   /**
    * With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. For SELECT
    * LAST, whether it may send rows as `LastByDevice`.
    */
   readonly streamsDevices?: boolean;
-  /** Requires `hasProperties`. */
   readonly pathTags?: PathTags | undefined;
-  /** Requires `hasProperties`. */
   readonly resumed?: Resumed | undefined;
-  /** Requires `hasProperties`. */
   readonly held?: HeldAggregation | undefined;
   /**
    * For ascending raw rows without a filter: before this time, only the last point of each series is needed. More may be
-   * sent. Requires `hasProperties` and the feature `heldValues`.
+   * sent.
    */
   readonly onlyLastBefore?: bigint | undefined;
   /** Replaces `onlyLastBefore`. */
@@ -187,7 +180,7 @@ export interface Fragment extends AskedProperties {
   readonly operation: Operation;
 }
 
-/** A replica's work, in the wire form that all releases understand. */
+/** A replica's work, in the wire form. */
 export type Operation =
   | {
       readonly kind: "raw";
@@ -217,11 +210,11 @@ export type Operation =
   | { readonly kind: "countTypes" }
   /** Counts what a deletion of the patterns would remove. */
   | { readonly kind: "countDeleted"; readonly maxDevices: number }
-  /** The same for the output of `encodeRanges`. Like `listDeleted`, it requires the feature `deletedRows`. */
+  /** The same for the output of `encodeRanges`. */
   | { readonly kind: "countDeletedRanges"; readonly maxDevices: number; readonly ranges: string }
   /** Lists the series that a deletion matches. */
   | { readonly kind: "listDeleted" }
-  /** Counts those that match only because they lack a tag of older series. Requires the feature `deviceTags`. */
+  /** Counts those that match only because they lack a tag of older series. */
   | { readonly kind: "countUntagged" }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
@@ -541,7 +534,6 @@ export type Step =
   /** Like `columns`, but for ALIGN BY DEVICE: one column per measurement. */
   | {
       readonly kind: "measurements";
-      readonly items: readonly AggregateItem[];
       /** True if devices without rows are listed, with their series. See `PartitionedBatch.series`. */
       readonly listsSeries: boolean;
       /** True if devices are ordered by FROM path. */

@@ -6,7 +6,7 @@ export interface ResumedPart {
   readonly key: string;
 }
 
-/** Tells a replica that it continues a response that another one began. Requires the feature `resumedReads`. */
+/** Tells a replica that it continues a response that another one began. */
 export interface Resumed {
   /**
    * The series that the first replica named. The coordinator has derived the columns from them, so this replica names

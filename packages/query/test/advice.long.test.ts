@@ -50,17 +50,16 @@ interface Outcome {
 }
 
 /** With a single group, the replica filters and aggregates by itself, and tells the coordinator less. */
-async function ask(sql: string, clusterVersion = 6): Promise<Outcome> {
-  const outcome = await askIn(TestCluster.naive(SERIES, ["root.plant"], 2), sql, clusterVersion);
+async function ask(sql: string): Promise<Outcome> {
+  const outcome = await askIn(TestCluster.naive(SERIES, ["root.plant"], 2), sql);
   const single = new TestCluster([new NaiveReader(1, SERIES, 2)], ["root.plant"]);
   single.groupsOf = () => [1];
-  expect(await askIn(single, sql, clusterVersion), "with a single group").toEqual(outcome);
+  expect(await askIn(single, sql), "with a single group").toEqual(outcome);
   return outcome;
 }
 
-async function askIn(cluster: TestCluster, sql: string, clusterVersion: number): Promise<Outcome> {
+async function askIn(cluster: TestCluster, sql: string): Promise<Outcome> {
   cluster.givesHints = true;
-  cluster.clusterVersion = clusterVersion;
   const { rows, result } = await cluster.rows(sql);
   const values = rows.flatMap((row) => row.values).filter((value) => typeof value !== "string");
   const notes = [...(result.notes ?? []), ...(result.finalNotes?.() ?? [])];
@@ -175,14 +174,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
   expect(hints).toEqual([expect.stringContaining(advice)]);
   expect(hints.join()).not.toContain("write: ");
   expect(await ask(followed)).toEqual({ numbers: truth, hints: [] });
-});
-
-it.each([
-  [`SELECT sum(day + night) ${A}`, "Sum each series separately"],
-  [`SELECT increase(kwh) ${ALL} ${RUNNING} GROUP BY LEVEL = 1`, "replace GROUP BY LEVEL"],
-  [`SELECT sum(non_negative_difference(restarted)) ${A}`, "write: SELECT increase(restarted)"],
-])("during an upgrade, a hint advises only what all nodes support: %s", async (sql, advice) => {
-  expect((await ask(sql, 5)).hints).toEqual([expect.stringContaining(advice)]);
 });
 
 it.each([

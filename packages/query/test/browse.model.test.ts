@@ -30,7 +30,6 @@ async function clusterWith(paths: readonly string[]): Promise<{ cluster: TestClu
     }
   }
   const cluster = new TestCluster(engines.engines, ["root.f"]);
-  cluster.clusterVersion = 6;
   return { cluster, all };
 }
 

@@ -21,12 +21,10 @@ beforeAll(async () => {
     engines.apply(engines.engineOf(device), { kind: "createSeries", series });
   }
   cluster = new TestCluster(engines.engines, ["root.f", "root.empty", "root.g.h"]);
-  cluster.clusterVersion = 4;
 });
 
 afterEach(() => {
   cluster.visible = undefined;
-  cluster.clusterVersion = 4;
 });
 
 afterAll(() => engines.close());
@@ -83,10 +81,8 @@ describe("CONTAINS ALL", () => {
     expect(await found("SHOW CHILD TIMESERIES root.f.a")).toEqual(["a.c"]);
   });
 
-  it("is refused with too many terms, and while a node does not know it", async () => {
+  it("is refused with too many terms", async () => {
     await expect(found(`SHOW ${where(new Array(33).fill("a").join())}`)).rejects.toThrow("at most 32 words and tags");
-    cluster.clusterVersion = 3;
-    await expect(found(`SHOW ${where("a")}`)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 });
 
@@ -97,12 +93,8 @@ describe("a wildcard within a name", () => {
     "SHOW TIMESERIES root.f.a.x*.c",
     "SHOW DEVICES root.f.a.x*",
     "SHOW CHILD PATHS root.f.a.x*",
-  ])("matches quoted names only from cluster version 6: %s", async (sql) => {
-    for (const version of [5, 6]) {
-      cluster.clusterVersion = version;
-      const { names, rows } = await cluster.rows(sql);
-      const text = [...names, ...rows.flatMap(({ values }) => values)].join();
-      expect(text.includes('"x.y"'), `version ${version}`).toBe(version === 6);
-    }
+  ])("matches quoted names: %s", async (sql) => {
+    const { names, rows } = await cluster.rows(sql);
+    expect([...names, ...rows.flatMap(({ values }) => values)].join()).toContain('"x.y"');
   });
 });

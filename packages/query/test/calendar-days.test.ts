@@ -93,18 +93,4 @@ describe("day windows across clock changes", () => {
     );
     expect(answer.rows).toEqual([{ time: BigInt(Date.parse("2023-12-31T16:00:00Z")), values: [24n] }]);
   });
-
-  it("have 24 hours while nodes of 0.1.0 may be members", async () => {
-    const mixed = TestCluster.naive(
-      [{ device: "root.sg.d", measurement: "s", type: DataType.INT32, points }],
-      [],
-      1000,
-    );
-    mixed.clusterVersion = 1;
-    const { rows } = await mixed.rows(
-      "SELECT count(s) FROM root.sg.d GROUP BY ([2024-03-30, 2024-04-02), 1d)",
-      "Europe/Berlin",
-    );
-    expect(rows.map(({ values }) => values[0])).toEqual([24n, 24n, 23n]);
-  });
 });

@@ -15,7 +15,6 @@ interface Variant {
   readonly storage: "unflushed" | "packed" | "late rows";
   readonly threads?: number;
   readonly hasLittleMemory?: boolean;
-  readonly clusterVersion?: number;
 }
 
 const LITTLE_MEMORY_BYTES = 48_000;
@@ -28,9 +27,6 @@ const VARIANTS: readonly Variant[] = [
   { name: "one thread", storage: "packed", threads: 1 },
   { name: "eight threads", storage: "packed", threads: 8 },
   { name: "little memory", storage: "packed", hasLittleMemory: true },
-  ...[1, 2, 3, 4].map(
-    (version): Variant => ({ name: `version ${version}`, storage: "packed", clusterVersion: version }),
-  ),
 ];
 
 /** Records the column types of the messages of tag sets, which released coordinators rely on. */
@@ -127,12 +123,11 @@ for (const path of globSync(`${import.meta.dirname}/cases/*.txt`).sort())
 
     for (const textCase of cases)
       it(`line ${textCase.line}: ${textCase.sql}`, async () => {
-        const { since, only, memoryBytes = LITTLE_MEMORY_BYTES, expected } = textCase;
+        const { only, memoryBytes = LITTLE_MEMORY_BYTES, expected } = textCase;
         const results = new Map<string, readonly string[]>();
-        for (const { name, storage, threads, hasLittleMemory, clusterVersion } of VARIANTS) {
-          if ((clusterVersion ?? since) < since || only?.includes(name) === false) continue;
+        for (const { name, storage, threads, hasLittleMemory } of VARIANTS) {
+          if (only?.includes(name) === false) continue;
           const cluster = new RecordingCluster((stored.get(storage) as Engines).engines, storageGroups);
-          cluster.clusterVersion = clusterVersion ?? 6;
           if (threads !== undefined) cluster.threads = eagerThreads(TASK_VALUES, threads);
           if (hasLittleMemory) cluster.maxMemoryBytes = memoryBytes;
           const lines = await run(cluster, textCase);

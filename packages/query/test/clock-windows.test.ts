@@ -7,7 +7,7 @@ const MINUTE = 60_000;
 const ticks = (time: string) => BigInt(Date.parse(time));
 
 function specOf(clock: GroupByClock, zone: string, from: string, to: string) {
-  const options = { precision: "ms", zone, now: 0n, calendarDays: true } as const;
+  const options = { precision: "ms", zone, now: 0n } as const;
   return clockWindows(clock, { from: ticks(from), to: ticks(to) }, options).spec;
 }
 

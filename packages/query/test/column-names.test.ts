@@ -1,10 +1,8 @@
-import { encodedMessage } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { projectColumns } from "../src/columns.ts";
 import type { RowsMessage } from "../src/model.ts";
 import { encodeDevices } from "../src/wire/devices.ts";
-import { decodeFragment } from "../src/wire/fragment.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { encodeRows } from "../src/wire/rows.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
@@ -69,25 +67,6 @@ describe("the columns of an aggregate response", () => {
     });
     await cluster.rows("select count(x) from root.a.d1 group by ([0, 40000), 1ms)");
     expect(named).toEqual([true, false, false]);
-  });
-
-  it.each(QUERIES)("are not named while nodes of 0.1.0 may be members: %s", async (sql) => {
-    const expected = await TestCluster.naive(SERIES, ["root.a", "root.b"]).rows(sql);
-    const cluster = TestCluster.naive(SERIES, ["root.a", "root.b"]);
-    cluster.clusterVersion = 1;
-    const run = cluster.run.bind(cluster);
-    cluster.run = async function* (group, fragment, options) {
-      // 0.1.0 supports only fragments of version 2, and messages with series (1), rows (2) or a block (3).
-      expect(fragment[0]).toBe(2);
-      expect(decodeFragment(fragment).namesColumns).toBe(false);
-      for await (const bytes of run(group, fragment, options)) {
-        expect([1, 2, 3]).toContain(encodedMessage(bytes)[1]);
-        yield bytes;
-      }
-    };
-    const { names, rows } = await cluster.rows(sql);
-    expect(names).toEqual(expected.names);
-    expect(rows).toEqual(expected.rows);
   });
 
   it.each(QUERIES)("fail the query if they are missing: %s", async (sql) => {

@@ -98,13 +98,9 @@ describe("computed columns", () => {
     expect(small.openStreams).toBe(0);
   });
 
-  it("are refused if older nodes cannot filter the rows of deeper devices", async () => {
+  it("filter the rows of deeper devices", async () => {
     const all = "SELECT * FROM root.* WHERE t LIKE 'x%' ALIGN BY DEVICE";
-    const asked = cluster();
-    expect((await answer(all, asked)).rows).toHaveLength(1);
-    asked.clusterVersion = 2;
-    await expect(answer(all, asked)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    expect((await answer("SELECT t FROM root.a.* WHERE t LIKE 'x%' ALIGN BY DEVICE", asked)).rows).toHaveLength(1);
+    expect((await answer(all)).rows).toHaveLength(1);
   });
 
   it("are null where ALIGN BY DEVICE finds no such series", async () => {
@@ -114,31 +110,30 @@ describe("computed columns", () => {
 });
 
 describe("computed conditions", () => {
-  it.each([
-    { clusterVersion: 3, computesHere: false },
-    { clusterVersion: 2, computesHere: false },
-    { clusterVersion: 3, computesHere: true },
-  ])("keep the rows in which they are true: %o", async (how) => {
-    const rowsOf = async (sql: string) => (await answer(sql, Object.assign(cluster(), how))).rows;
-    expect(await rowsOf("SELECT a, b FROM root.a.d1 WHERE a * 20 > b")).toEqual([
-      [1, 1, 10],
-      [4, 4, 40],
-    ]);
-    expect(await rowsOf("SELECT count(a) FROM root.a.d1 WHERE NOT a * 20 > b")).toEqual([[undefined, 0n]]);
-    expect(await rowsOf("SELECT a FROM root.a.* WHERE a * 20 > 50 AND time < 5")).toEqual([]);
-    expect(await rowsOf("SELECT a, b FROM root.a.* WHERE a * 20 > b AND time > 1 ALIGN BY DEVICE")).toEqual([
-      [4, "root.a.d1", 4, 40],
-    ]);
-    const counted = [
-      [undefined, "root.a.d1", 2n],
-      [undefined, "root.a.d2", 0n],
-    ];
-    expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE a * 20 > b ALIGN BY DEVICE")).toEqual(counted);
-    // Replicas of earlier versions do not support the aggregate in ORDER BY.
-    expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE b < 50 ORDER BY mode(a) ALIGN BY DEVICE")).toEqual(
-      counted,
-    );
-  });
+  it.each([{ computesHere: false }, { computesHere: true }])(
+    "keep the rows in which they are true: %o",
+    async (how) => {
+      const rowsOf = async (sql: string) => (await answer(sql, Object.assign(cluster(), how))).rows;
+      expect(await rowsOf("SELECT a, b FROM root.a.d1 WHERE a * 20 > b")).toEqual([
+        [1, 1, 10],
+        [4, 4, 40],
+      ]);
+      expect(await rowsOf("SELECT count(a) FROM root.a.d1 WHERE NOT a * 20 > b")).toEqual([[undefined, 0n]]);
+      expect(await rowsOf("SELECT a FROM root.a.* WHERE a * 20 > 50 AND time < 5")).toEqual([]);
+      expect(await rowsOf("SELECT a, b FROM root.a.* WHERE a * 20 > b AND time > 1 ALIGN BY DEVICE")).toEqual([
+        [4, "root.a.d1", 4, 40],
+      ]);
+      const counted = [
+        [undefined, "root.a.d1", 2n],
+        [undefined, "root.a.d2", 0n],
+      ];
+      expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE a * 20 > b ALIGN BY DEVICE")).toEqual(counted);
+      // Replicas of earlier versions do not support the aggregate in ORDER BY.
+      expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE b < 50 ORDER BY mode(a) ALIGN BY DEVICE")).toEqual(
+        counted,
+      );
+    },
+  );
 });
 
 it.each([

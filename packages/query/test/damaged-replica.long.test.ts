@@ -53,12 +53,11 @@ describe("a query resumes on another replica if the first one hits corrupted dat
   ])("%s", async (sql) => {
     const { rows, names } = await TestCluster.naive(SERIES, ["root.g"]).rows(sql);
     expect(rows.length).toBeGreaterThan(0);
-    for (const clusterVersion of [3, 4])
-      for (let messages = 0; messages < 12; messages++) {
-        const answer = await Object.assign(damageAfter(messages, replicas([5, 3])), { clusterVersion }).rows(sql);
-        expect(answer.names).toEqual(names);
-        expect(answer.rows, `version ${clusterVersion}, damage after ${messages} messages`).toEqual(rows);
-      }
+    for (let messages = 0; messages < 12; messages++) {
+      const answer = await damageAfter(messages, replicas([5, 3])).rows(sql);
+      expect(answer.names).toEqual(names);
+      expect(answer.rows, `damage after ${messages} messages`).toEqual(rows);
+    }
   });
 });
 
@@ -96,13 +95,11 @@ it("COUNT by level resumes after the last node that it has delivered", async () 
   expect((await damageAfter(1, both).rows(sql)).rows).toEqual(rows);
 });
 
-it("keeps the columns if the other replica has more series, or fails below cluster version 4", async () => {
+it("keeps the columns if the other replica has more series", async () => {
   const sql = "SELECT * FROM root.g.*";
   const more = [...SERIES, ...SERIES.map((series) => ({ ...series, measurement: "s0" }))];
   const cluster = damageAfter(2, replicas([5, 5], [[...SERIES], more]));
   expect((await cluster.rows(sql)).rows).toEqual((await TestCluster.naive(SERIES, ["root.g"]).rows(sql)).rows);
-  cluster.clusterVersion = 3;
-  await expect(cluster.rows(sql)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
 });
 
 it("returns each last point once", async () => {

@@ -80,6 +80,4 @@ it("EXPLAIN ANALYZE reports how many blocks were read and how many were skipped"
   expect(await blocksOf("SELECT s FROM root.a.d1")).toEqual([2n, 0n]);
   expect(await blocksOf("SELECT s FROM root.a.d1 WHERE s > 150")).toEqual([1n, 1n]);
   expect(await blocksOf("SELECT count(s) FROM root.a.d1")).toEqual([0n, 2n]);
-  asked.clusterVersion = 2;
-  expect(await blocksOf("SELECT s FROM root.a.d1")).toEqual([null, null]);
 });

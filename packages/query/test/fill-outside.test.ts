@@ -1,7 +1,7 @@
 import { type ReadMessage, RingtideError } from "@ringtide/common";
 import type { QueryCluster } from "@ringtide/query";
 import { DataType, type Point, type Value } from "@ringtide/tsfile";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { collect, TestCluster } from "./support/test-cluster.ts";
 
@@ -109,14 +109,6 @@ it("with sliding windows, the value before the range does not come from points a
 it("skips points between windows, and finds the next window with a value", async () => {
   const sql = "SELECT last_value(v) FROM root.gap.d GROUP BY ([20000, 20030), 1ms, 10ms) FILL(ALL[previous])";
   expect(await values(sql)).toEqual([1, 1, 1]);
-});
-
-it("only windows within the range count while nodes of 0.1.0 may be members", async () => {
-  cluster.clusterVersion = 1;
-  onTestFinished(() => {
-    cluster.clusterVersion = 3;
-  });
-  expect(await values(fill("i", "previous"))).toEqual([null, null, 9, 9, 9]);
 });
 
 describe("linear FILL with GROUP BY", () => {

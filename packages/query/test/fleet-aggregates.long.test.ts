@@ -50,7 +50,7 @@ afterAll(() => engines.close());
 async function resultOf(sql: string, maxMemoryBytes: number, dialect?: DialectName): Promise<unknown> {
   // The results with ample memory are the reference, so they must come from the columns.
   const maxFleetColumns = maxMemoryBytes === 64 << 20 ? Number.POSITIVE_INFINITY : undefined;
-  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns, clusterVersion: 6 });
+  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns });
   const result = await cluster.query(sql, undefined, "UTC", dialect);
   const rows = await collect(result);
   expect(cluster.memory.usedBytes).toBe(0);
@@ -143,7 +143,6 @@ it.each([
 ])("%s has few columns, and needs one request per group", async (sql) => {
   const asked: number[] = [];
   class Counting extends TestCluster {
-    override clusterVersion = 6;
     override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
       asked.push(request[0]);
       return super.run(...request);
@@ -157,7 +156,7 @@ it.each([
 it.each([BY_HOST, BY_LEVEL])("%s releases its fragments if only some groups have too many columns", async (sql) => {
   const { rows } = await clusterOf(engines).rows(sql);
   // The devices are not divided evenly, so some groups have more than their share of this limit.
-  const cluster = clusterOf(engines, { clusterVersion: 6, maxFleetColumns: HOSTS });
+  const cluster = clusterOf(engines, { maxFleetColumns: HOSTS });
   expect((await cluster.rows(sql)).rows).toEqual(rows);
   expect(cluster.memory.usedBytes).toBe(0);
 });
@@ -179,7 +178,7 @@ it.each([
   const large = Array.from({ length: 1500 }, (_, i) => 2n ** 53n + BigInt(4 * i + 1));
   write(own, "root.g.large.host:a", 0n, ["v", INT64, large]);
   write(own, "root.g.large.host:b", 0n, ["v", DOUBLE, [1.5]]);
-  const cluster = clusterOf(own, { clusterVersion: 6, maxFleetColumns: 0 });
+  const cluster = clusterOf(own, { maxFleetColumns: 0 });
   const result = await cluster.query(`SELECT ${item} FROM root.g.large.* GROUP BY ${groups}`);
   await collect(result);
   expect(result.finalNotes?.().join().includes("rounded integers")).toBe(hasNote);
@@ -226,7 +225,7 @@ it.each([
   `SELECT count(f0), time_shift(count(f0), 4ms) ${FROM} WHERE time < 9 GROUP BY time(4ms), LEVEL = 1`,
 ])("EXPLAIN counts each group once, however many requests it gets: %s", async (sql) => {
   for (const maxFleetColumns of [0, Number.POSITIVE_INFINITY]) {
-    const { rows } = await clusterOf(engines, { clusterVersion: 6, maxFleetColumns }).rows(`EXPLAIN ${sql}`);
+    const { rows } = await clusterOf(engines, { maxFleetColumns }).rows(`EXPLAIN ${sql}`);
     expect(rows[0]?.values.slice(0, 2)).toEqual(["scan", "replicas of 3 groups"]);
   }
 });

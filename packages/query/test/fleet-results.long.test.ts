@@ -45,7 +45,7 @@ describe("streamed devices give the same result as listed series", () => {
 
   async function expectSame(sql: string, settings: Partial<TestCluster> = {}): Promise<void> {
     const computesHere = sql.includes("LEVEL");
-    const { names, rows } = await clusterOf(engines, { ...settings, clusterVersion: 3, computesHere }).rows(sql);
+    const { names, rows } = await clusterOf(engines, { ...settings, listsDevices: true, computesHere }).rows(sql);
     expect(rows.length).toBeGreaterThan(0);
     const little = clusterOf(engines, { ...settings, maxMemoryBytes: computesHere ? 4 * LITTLE_BYTES : LITTLE_BYTES });
     const streamed = await little.rows(sql);
@@ -87,7 +87,7 @@ describe("streamed devices give the same result as listed series", () => {
     const from = DEVICES.toReversed().join(", ").replaceAll("#", "-none");
     const sql = `SELECT a FROM ${from} ALIGN BY DEVICE`;
     expect((await clusterOf(engines).rows(sql)).rows).toEqual(
-      (await clusterOf(engines, { clusterVersion: 3 }).rows(sql)).rows,
+      (await clusterOf(engines, { listsDevices: true }).rows(sql)).rows,
     );
   });
 });

@@ -29,7 +29,6 @@ const PLANT = [
 
 async function ask(sql: string): Promise<{ note: string; advice: string; values: readonly unknown[] }> {
   const cluster = TestCluster.naive(PLANT, ["root.p"]);
-  cluster.clusterVersion = 6;
   cluster.givesHints = true;
   const { rows, result } = await cluster.rows(sql);
   const note = (result.notes ?? []).join("\n");

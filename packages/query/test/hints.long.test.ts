@@ -124,14 +124,14 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     "SELECT {b.power / a.amps|locf(b.power) / locf(a.amps)} FROM root.hall",
   ],
   "kwh falls from 920 to 2,": [
-    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${A}`,
-    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} AS e ${ALL} ${WINDOWS} HAVING e > 0 ALIGN BY DEVICE`,
-    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${ALL} ALIGN BY TAGS(name)`,
-    `SELECT {non_negative_difference(max(kwh))|increase(kwh)} ${A} GROUP BY ([0, 60), 10ms) ORDER BY TIME DESC`,
+    `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} ${A}`,
+    `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} AS e ${ALL} ${WINDOWS} HAVING e > 0 ALIGN BY DEVICE`,
+    `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} ${ALL} ALIGN BY TAGS(name)`,
+    `SELECT {non_negative_difference(max(kwh))|consumption(kwh)} ${A} GROUP BY ([0, 60), 10ms) ORDER BY TIME DESC`,
   ],
   "subtracts points of different devices": [
-    `SELECT {sum(non_negative_difference(kwh, 'ignoreDecreases'='true'))|increase(kwh)} ${ALL} ALIGN BY TAGS(vendor)`,
-    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${ALL} ${WINDOWS} ALIGN BY TAGS()`,
+    `SELECT {sum(non_negative_difference(kwh, 'ignoreDecreases'='true'))|consumption(kwh)} ${ALL} ALIGN BY TAGS(vendor)`,
+    `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} ${ALL} ${WINDOWS} ALIGN BY TAGS()`,
   ],
   "root.hall.a.pressure has points at irregular times": [
     `SELECT avg(power), {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS}`,
@@ -276,10 +276,7 @@ it("a hint reveals nothing about series that the user may not read", async () =>
   expect((await ask(`SELECT temperature ${ALL} WHERE temperature > 95`, cluster)).notes).toEqual([]);
 });
 
-it("there are no hints while some nodes lack the suggested functions, or for IoTDB clients", async () => {
-  const cluster = new CountingCluster();
-  cluster.clusterVersion = 4;
-  expect(await ask(RUNNING, cluster)).toEqual({ notes: [], extraRequests: 0 });
+it("there are no hints for IoTDB clients", async () => {
   expect((await new CountingCluster().rows(RUNNING, "UTC", "iotdb-1")).result.notes).toEqual([]);
 });
 

@@ -153,12 +153,10 @@ async function bytesOf(cluster: TestCluster): Promise<number> {
   return result.received().bytes;
 }
 
-it("replicas send the names once, or every time while some members do not support caching", async () => {
+it("replicas send the names once", async () => {
   const cluster = fleet(300);
   expect(await bytesOf(cluster)).toBeGreaterThan(300 * 50);
   expect(await bytesOf(cluster)).toBeLessThan(300 * 18);
-  cluster.clusterVersion = 2;
-  expect(await bytesOf(cluster)).toBeGreaterThan(300 * 50);
 });
 
 it("streams the series if they do not fit into the query's memory, even if they are cached", async () => {

@@ -21,9 +21,7 @@ function cluster(): TestCluster {
     ...["t", "name"].map((name) => texts(device, name)),
     conditions(device, "b"),
   ]);
-  const newest = TestCluster.naive(series, ["root.sg"], 7);
-  newest.clusterVersion = 6;
-  return newest;
+  return TestCluster.naive(series, ["root.sg"], 7);
 }
 
 function examplesOfFunctions(): readonly string[] {

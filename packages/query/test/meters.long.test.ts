@@ -35,7 +35,6 @@ function seriesOf(number: number, readings: Readings, origin = 0n, unit = 1n): P
 function clusterOf(values: readonly number[], batchRows = 2): TestCluster {
   const readings = values.map((value, time) => ({ time, value }));
   const cluster = TestCluster.naive([seriesOf(0, readings, BigInt(-values.length))], [PLANT], batchRows);
-  cluster.clusterVersion = 6;
   cluster.givesHints = true;
   return cluster;
 }
@@ -160,7 +159,6 @@ it.each([20, 48, 50, 52, 54])(
     const end = -10n - 2n ** BigInt(power);
     const points = [end - 20n, -10n].map((time, at) => ({ time, value: 100 + at }));
     const cluster = TestCluster.naive([{ ...seriesOf(0, []), points }], [PLANT]);
-    cluster.clusterVersion = 6;
     cluster.computesHere = true;
     const { values } = await ask(
       cluster,
@@ -235,7 +233,6 @@ it("the note lists the ignored readings of a reference meter with its own option
     ),
   );
   const cluster = TestCluster.naive(meters, [PLANT]);
-  cluster.clusterVersion = 6;
   const share = `consumption(kwh, 1ms) / consumption(${PLANT}.a.m0001.kwh)`;
   const { notes } = await ask(cluster, `SELECT ${share} FROM ${PLANT}.a.m0000 ALIGN BY DEVICE`);
   expect((await ask(cluster, notes.split(", write: ")[1] ?? "")).values).toEqual(["dip"]);
@@ -277,7 +274,6 @@ it("does not buffer the rows of other series between a meter's last reading and 
   const readingsOf = (values: readonly number[]): Readings => values.map((value, time) => ({ time, value }));
   const dense = { ...seriesOf(0, readingsOf(counting(1, 50_000, 0)), -50_000n), measurement: "mode" };
   const cluster = TestCluster.naive([seriesOf(0, readingsOf(counting(8000, 20)), -50_000n), dense], [PLANT], 500);
-  cluster.clusterVersion = 6;
   cluster.maxMemoryBytes = 1 << 20;
   const sql = `SELECT mode, consumption(kwh) FROM ${dense.device} WHERE time >= -100 AND time < 0 GROUP BY mode`;
   expect((await ask(cluster, sql)).values).toEqual([0]);
@@ -289,7 +285,6 @@ it.each([false, true])("finds the longest silence among many meters (on the coor
     return { ...seriesOf(0, readings), measurement: `kwh${number}` };
   });
   const cluster = TestCluster.naive(series, [PLANT]);
-  cluster.clusterVersion = 6;
   cluster.computesHere = isHere;
   const result = await cluster.query(`SELECT consumption(*) FROM ${PLANT}.a.* WHERE time >= -10 AND time < 0`);
   await collect(result);
@@ -318,7 +313,6 @@ function sparseMeters(): TestCluster {
     { ...seriesOf(number, modes, BigInt(-points)), measurement: "mode" },
   ]);
   const cluster = TestCluster.naive(series, [PLANT], 500);
-  cluster.clusterVersion = 6;
   return cluster;
 }
 
@@ -356,7 +350,6 @@ it.each([
   const paused = [-100, -20, -10].map((time) => ({ time, value: 8000 + time }));
   const installed = [-15, -5].map((time) => ({ time, value: 15 + time }));
   const cluster = TestCluster.naive([seriesOf(0, paused), seriesOf(1, installed)], [PLANT]);
-  cluster.clusterVersion = 6;
   cluster.expiredNow = [{ path: PLANT, from: expiredBefore }];
   for (const isHere of [false, true])
     for (const clause of ["", "ALIGN BY DEVICE", "ALIGN BY TAGS()"]) {

@@ -1,6 +1,6 @@
 import type { DialectName } from "@ringtide/session";
 import { DataType, type Value } from "@ringtide/tsfile";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -87,19 +87,8 @@ describe("FILL", () => {
     expect(await rows("SELECT s, t FROM root.a.d1 WHERE time = 5 FILL(1.50)")).toEqual([[5, 5, "1.50"]]);
   });
 
-  it("is refused if replicas of an earlier version would return wrong results", async () => {
-    cluster.clusterVersion = 2;
-    onTestFinished(() => {
-      cluster.clusterVersion = 3;
-    });
-    const at = "SELECT s FROM root.a.* WHERE time = 11 FILL(";
-    for (const sql of [
-      `${at}previousUntilLast)`,
-      `${at}previous) ALIGN BY DEVICE`,
-      "SELECT LAST s FROM root.a.* WHERE time < 5",
-    ])
-      await expect(rows(sql)).rejects.toThrow(/all nodes have this version/);
-    expect(await rows(`${at}7)`)).toEqual([[11, 7, 7]]);
+  it("fills every series with a constant", async () => {
+    expect(await rows("SELECT s FROM root.a.* WHERE time = 11 FILL(7)")).toEqual([[11, 7, 7]]);
   });
 
   it("never fills counts, and works without windows", async () => {

@@ -152,11 +152,6 @@ describe("results of many messages", () => {
 describe("a query fails with the replica's error", () => {
   const sql = `SELECT s1 FROM ${FIRST}`;
 
-  it("below cluster version 4", async () => {
-    const cluster = Object.assign(new FailingCluster(naive(SERIES), onceAfter(2)), { clusterVersion: 3 });
-    await expect(cluster.rows(sql)).rejects.toMatchObject({ code: "NET_CLOSED" });
-  });
-
   it.each([
     ["NET_CLOSED", 11],
     ["NET_TIMEOUT", 2],

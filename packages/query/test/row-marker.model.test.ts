@@ -106,9 +106,3 @@ it.each([
   `SELECT r FROM (SELECT r FROM root.t.* ${ALL})`,
   `SELECT r INTO root.u.d(r) FROM root.t.d ${ALL}`,
 ])("refuses %s", (sql) => expect(TestCluster.naive([], []).rows(sql)).rejects.toThrow("ALL AS"));
-
-it("is refused until all nodes support it", async () => {
-  const cluster = TestCluster.naive([], []);
-  cluster.clusterVersion = 4;
-  await expect(cluster.rows(`SELECT r FROM root.t.* ${ALL}`)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-});

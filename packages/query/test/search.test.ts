@@ -9,7 +9,6 @@ beforeAll(async () => {
 
 afterEach(() => {
   factory.visible = undefined;
-  factory.clusterVersion = 3;
   factory.computesHere = false;
 });
 
@@ -152,12 +151,6 @@ describe("an alias", () => {
     expect((await factory.table(sql))[1]).toEqual([1, "root.f.d1.speed", "7", "INT32"]);
     expect((await factory.table(sql, "iotdb-0.13"))[1]).toEqual([1, "root.f.d1.speed", "7", "INT32"]);
     expect((await factory.table(sql, "iotdb-1"))[1]).toEqual([1, "root.f.d1.s2", "7", "INT32"]);
-  });
-
-  it("is ignored by a node that cannot hide series yet", async () => {
-    factory.clusterVersion = 2;
-    await expect(factory.table("SELECT heat FROM root.f.d1")).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
-    await expect(factory.table("SHOW DEVICES WHERE TEMPLATE IS NULL")).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 });
 

@@ -317,11 +317,6 @@ describe("last, fill and align by device", () => {
       ["root.g"],
     );
     expect((await plain("select s from root.g.* align by device", clash)).rows).toEqual([[1, "root.g.d1", 1]]);
-    clash.clusterVersion = 4;
-    await expect(plain("select s from root.g.* align by device", clash)).rejects.toMatchObject({
-      code: "SQL_SEMANTIC",
-      message: expect.stringMatching(/root\.g\.d1\.s is INT32.*root\.g\.d2\.s is TEXT/) as string,
-    });
   });
 });
 

@@ -1,4 +1,3 @@
-import { newerFunctionOf, parse, type SelectStatement } from "@ringtide/sql";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { RankedValues } from "../src/functions/object-accumulators.ts";
@@ -95,17 +94,6 @@ describe("statistics, rates and running sums", () => {
     ["median(distinct) FROM root.a.d1", "median needs numbers"],
   ])("refuses SELECT %s", async (rest, message) => {
     await expect(linesOf(`SELECT ${rest}`)).rejects.toThrow(message);
-  });
-
-  it.each([
-    ["SELECT avg(s), derivative(max_value(s)) FROM root.a", undefined],
-    ["SELECT 1 + Mean(s) FROM root.a", "the function mean"],
-    ["SELECT s FROM root.a WHERE abs(pow(s, 2)) > 1", "the function pow"],
-    ["SELECT s FROM root.a ORDER BY derivative(s, 1s)", "the parameter unit of derivative"],
-    ["SELECT sum(s) FROM root.a HAVING count(DISTINCT s) > 1", "the function count_distinct"],
-    ["SELECT sum(s) FROM root.a GROUP BY VARIATION(log2(s))", "the function log2"],
-  ])("finds what earlier releases do not know in %s", (sql, expected) => {
-    expect(newerFunctionOf(parse(sql, { precision: "ms", zone: "UTC" }) as SelectStatement)?.[0]).toBe(expected);
   });
 
   it.each(["median(s)", "percentile(s, 95)", "count_distinct(s)"])(

@@ -133,17 +133,6 @@ describe("GROUP BY TAGS", () => {
     expect(await notesOf("zone, hosts")).toEqual(["series of root.t.cpu.**: none has a tag hosts, did you mean host?"]);
     expect(await notesOf("zone, host")).toEqual([]);
   });
-
-  it("keeps its earlier meaning, and the new statements are refused, while some nodes are older", async () => {
-    const mixed = cluster({ clusterVersion: 3 });
-    expect(await rows(FILTERED, mixed)).toEqual([[null, null]]);
-    expect(await rows(`SELECT count(*) ${CPU} GROUP BY TAGS(host)`, mixed)).toEqual([
-      ["c", null, 2n],
-      [null, 7n, null],
-    ]);
-    for (const sql of ["SHOW TAG KEYS", `SELECT idle ${CPU} WHERE TAGS(host) = 'a'`])
-      await expect(rows(sql, mixed)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  });
 });
 
 describe("FROM path.**", () => {

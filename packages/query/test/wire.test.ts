@@ -11,8 +11,9 @@ import {
 } from "@ringtide/tsfile";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type DevicePart, type DeviceRun, type DevicesMessage, WHOLE } from "../src/model.ts";
+import { type DevicePart, type DeviceRun, type DevicesMessage, type Fragment, WHOLE } from "../src/model.ts";
 import { encodeDevices, encodeOneDevice } from "../src/wire/devices.ts";
+import { decodeFragment, encodeFragment } from "../src/wire/fragment.ts";
 import { decodeMessage, encodeSeries } from "../src/wire/message.ts";
 import { encodeRows } from "../src/wire/rows.ts";
 
@@ -66,6 +67,37 @@ const names = fc.constantFrom(undefined, [
   { name: "avg", item: WHOLE, series: 7, type: DOUBLE },
   { name: "min_time", item: 2, series: 0, type: INT64 },
 ] as const);
+
+describe("a fragment", () => {
+  const fragment: Fragment = {
+    patterns: [],
+    filterPatterns: [],
+    range: { from: 0n, to: 0n },
+    predicate: undefined,
+    byDevice: false,
+    descending: false,
+    maxMemoryBytes: 1,
+    expired: [],
+    visible: undefined,
+    compact: undefined,
+    numbersSeries: false,
+    countsBlocks: false,
+    operation: { kind: "aggregate", items: [], windows: undefined, levels: undefined },
+  };
+  const bytes = encodeFragment(fragment);
+  /** The flags of the selection follow the version, two empty lists, the range and an absent predicate. */
+  const SELECTION_AT = 1 + 4 + 4 + 16 + 1;
+
+  it("asks replicas of 0.6.0 to name columns, use properties and match quoted names", () => {
+    expect([bytes[0], bytes[SELECTION_AT]]).toEqual([2 + 1 + 16, 2]);
+    expect(decodeFragment(bytes)).toEqual(fragment);
+  });
+
+  it("is refused if it asks for the rules of an earlier cluster version", () => {
+    for (const earlier of [bytes.with(0, 2 + 1), bytes.with(SELECTION_AT, 0)])
+      expect(() => decodeFragment(earlier)).toThrow("cluster version before 6");
+  });
+});
 
 describe("messages", () => {
   it("carry any batch, plain or as blocks", () => {

@@ -1,4 +1,4 @@
-import { type BrokenRule, PathPattern, RingtideError, supports, upgradeRequired } from "@ringtide/common";
+import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import type { Search } from "@ringtide/sql";
 import type { Operation } from "../model.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
@@ -27,11 +27,8 @@ export async function browse(run: QueryRun, { path, where }: Browsed, operation:
   return replies;
 }
 
-function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<FragmentRequest> {
+function conditionOf({ options }: QueryRun, where: Search | undefined): Partial<FragmentRequest> {
   if (where === undefined) return {};
-  if (!supports(cluster, "seriesProperties")) throw upgradeRequired("seriesProperties", "SHOW and COUNT can use WHERE");
-  if (where.kind === "terms" && !supports(cluster, "searchTerms"))
-    throw upgradeRequired("searchTerms", "CONTAINS ALL can be used");
   if (where.kind !== "time") return { search: where };
   const { range, rest } = splitByTime(predicateOf(where.condition, { now: options.now, expand: () => [] }));
   return { range, predicate: rest, needsPoint: true };
@@ -50,7 +47,7 @@ async function checkKey(run: QueryRun, path: string, key: string, replies: reado
   const message = `no series has a tag ${key}`;
   if (requiresTagKey)
     throw new RingtideError("PROPERTY_INVALID", message, { details: { rule: "unknownTag", key } satisfies BrokenRule });
-  const isInPaths = supports(run.cluster, "pathTags") && (await tagKeysBelow(run, path)).has(key);
+  const isInPaths = (await tagKeysBelow(run, path)).has(key);
   run.notes.push(
     isInPaths
       ? `${key} is a tag in paths, and this search finds only stored tags: use SELECT or SHOW TAG VALUES`

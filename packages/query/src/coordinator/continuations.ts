@@ -44,15 +44,12 @@ export interface Continuation {
   readonly maxRows?: number | undefined;
 }
 
-/**
- * Returns no continuation if the response was complete. Without `pinsSeries`, the fragments have no `resumed`, which
- * replicas before cluster version 4 do not understand. Such clusters have neither streamed devices nor tag sets.
- */
-export function continuationsOf(fragment: Fragment, delivered: Delivered, pinsSeries: boolean): Continuation[] {
+/** Returns no continuation if the response was complete. */
+export function continuationsOf(fragment: Fragment, delivered: Delivered): Continuation[] {
   const { operation } = fragment;
   const { series, last } = delivered;
   if (!SELECTS.has(operation.kind)) return last?.kind === "rows" ? afterKey(fragment, last) : [{ fragment }];
-  const pinned = pinsSeries ? { ...fragment, resumed: { series } } : fragment;
+  const pinned = { ...fragment, resumed: { series } };
   if (last === undefined) return [{ fragment: pinned, series: fragment.streamsDevices === true ? undefined : series }];
   if (last.kind === "devices") return afterRun(pinned, series, last);
   if (last.kind === "sets") return afterSetRow(pinned, series, last);
@@ -132,18 +129,14 @@ function afterRun(fragment: Fragment, series: readonly ResolvedSeries[], last: D
 /** Like `afterRun`, for devices that are identified by their position among the named series. */
 function afterListedDevice(fragment: Fragment, all: readonly ResolvedSeries[], last: RowsMessage): Continuation[] {
   const devices = Array.from(new Set(all.map(({ device }) => device))).sort(comparePaths);
-  /** Reads devices [from, to). A replica that cannot be told the series sends the other devices too. */
+  /** Reads devices [from, to). */
   const ofDevices = (base: Fragment | undefined, from: number, to: number): Continuation[] => {
     if (base === undefined || from >= to) return [];
-    const isPinned = base.resumed !== undefined;
     const [first, final] = [devices[from] as string, devices[to - 1] as string];
-    const series = isPinned ? all.filter(({ device }) => device >= first && device <= final) : all;
-    const newIn = (message: DataMessage) => {
-      if (message.kind !== "rows") return message;
-      const device = message.device + (isPinned ? from : 0);
-      return device >= from && device < to ? { ...message, device } : undefined;
-    };
-    return [{ fragment: isPinned ? { ...base, resumed: { series } } : base, series, newIn }];
+    const series = all.filter(({ device }) => device >= first && device <= final);
+    const newIn = (message: DataMessage) =>
+      message.kind === "rows" ? { ...message, device: message.device + from } : message;
+    return [{ fragment: { ...base, resumed: { series } }, series, newIn }];
   };
   return [
     ...ofDevices(afterTime(fragment, lastTimeOf(last.batch)), last.device, last.device + 1),

@@ -1,6 +1,6 @@
 /* Hints for statements that combine several devices where the user probably means each one by itself. */
 
-import { hasWildcard, PathPattern, splitPath, supports } from "@ringtide/common";
+import { hasWildcard, PathPattern, splitPath } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -19,7 +19,6 @@ import { columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { patternsOfPath } from "../plan/select.ts";
 import { type CheckedSelect, measurementsIn, namesOf, sampleOf } from "./hint-probes.ts";
-import type { QueryRun } from "./reply.ts";
 
 /** Bounds the work for a generated statement, whose patterns are each compared with each series. */
 const MAX_NAMES = 8;
@@ -29,10 +28,9 @@ export function mayMatchSeveralDevices({ from }: SelectStatement): boolean {
   return from.length > 1 || hasWildcard(from[0]?.text ?? "");
 }
 
-/** The clause that makes a statement evaluate each device by itself, if the cluster supports one. */
-export function clausePerDevice({ cluster }: QueryRun, { groupByLevels }: SelectStatement): string | undefined {
-  if (groupByLevels === undefined) return "ALIGN BY DEVICE";
-  return supports(cluster, "queryFindings") ? "ALIGN BY TAGS()" : undefined;
+/** The clause that makes a statement evaluate each device by itself. */
+export function clausePerDevice({ groupByLevels }: SelectStatement): string {
+  return groupByLevels === undefined ? "ALIGN BY DEVICE" : "ALIGN BY TAGS()";
 }
 
 /** Rarely needs a request, because the replicas of such a query have listed its series. */
@@ -104,9 +102,8 @@ function hasOneDevice({ run: { options }, select, probes }: CheckedSelect, name:
   return probes.some(counts, (_, columns) => new Set(columns.map(({ key }) => splitLastNode(key).parent)).size === 1);
 }
 
-async function adviceOn({ run, select, probes }: CheckedSelect): Promise<string> {
-  const clause = clausePerDevice(run, select);
-  if (clause === undefined) return "replace GROUP BY LEVEL with ALIGN BY DEVICE, or with ALIGN BY TAGS() for one total";
+async function adviceOn({ select, probes }: CheckedSelect): Promise<string> {
+  const clause = clausePerDevice(select);
   const paths = expressionsOf(select).flatMap(measurementsIn);
   if (paths.some(({ text }) => splitLastNode(text).parent !== ""))
     return `put the devices in FROM, name only measurements, and add ${clause}`;

@@ -1,4 +1,4 @@
-import { asRingtideError, type GroupNumber, supports } from "@ringtide/common";
+import { asRingtideError, type GroupNumber } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
@@ -280,7 +280,7 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const { budget, pacer, notes, findings } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
-  const streaming = streamingOf(plan, query.cluster);
+  const streaming = streamingOf(plan);
   const replies = streaming && (await openFewColumns(query, plan, streaming));
   const streamed =
     streaming !== undefined && replies === undefined
@@ -322,10 +322,10 @@ async function runInputs(query: QueryRun, merge: ResultsMerge, watched: WatchedS
 }
 
 /** Replicas stream their devices in path order, so a query that needs another order, or the list of devices, cannot. */
-function streamsDevices({ cluster, options }: QueryRun, { source, merge, replicaSteps }: RowsPlan): boolean {
+function streamsDevices({ options }: QueryRun, { source, merge, replicaSteps }: RowsPlan): boolean {
   const isPossible =
     merge.by === "device" && !source.ordersByFrom && replicaSteps.every(({ kind }) => kind !== "fillAt");
-  return isPossible && (merge.alwaysStreams ?? options.listsDevices !== true) && supports(cluster, "streamedDevices");
+  return isPossible && (merge.alwaysStreams ?? options.listsDevices !== true);
 }
 
 function fragmentFor(
@@ -346,7 +346,7 @@ function fragmentFor(
     byDevice: merge.by === "device",
     descending,
     maxMemoryBytes: query.options.maxMemoryBytes,
-    streamsDevices: streamsDevices(query, plan) || (isLast && supports(query.cluster, "streamedDevices")),
+    streamsDevices: streamsDevices(query, plan) || isLast,
     tagKeys: source.tagKeys,
     pathTags: source.pathTags,
     takesPoints: last?.takesPoints(group),
@@ -377,7 +377,6 @@ async function openFewColumns(
   plan: RowsPlan,
   streaming: Streaming,
 ): Promise<readonly GroupReply[] | undefined> {
-  if (!supports(query.cluster, "limitedSeries")) return undefined;
   const maxSeries = maxSeriesPerGroup(plan, streaming, query.options);
   return await query.openIfFewSeries(
     new Map(plan.source.groups.map((group) => [group, { ...fragmentFor(query, plan, group, undefined), maxSeries }])),

@@ -1,4 +1,4 @@
-import { PathPattern, RingtideError, splitPath, supports } from "@ringtide/common";
+import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import { encodeRanges, type TimeRange } from "@ringtide/engine";
 import {
   type DeletionStatement,
@@ -74,7 +74,7 @@ async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise
 }
 
 async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Promise<readonly string[]> {
-  if (!supports(run.cluster, "deviceTags") || tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
+  if (tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
   let example: string | undefined;
   let count = 0;
   for (const reply of openDeletion(run, deletion, () => ({ kind: "countUntagged" })))
@@ -141,7 +141,7 @@ function openDeletion(
   const patterns = patternsOf(run, deletion);
   const devices = patterns.flatMap((text) => devicesBelow(PathPattern.fromLog(text).text));
   const groups = isEmptyRange(range) ? [] : Array.from(new Set(cluster.groupsOf(devices)));
-  const pathTags = choiceByTags(tagConditionOf(deletion), cluster);
+  const pathTags = choiceByTags(tagConditionOf(deletion));
   return run.openAll(groups, { ...plainFragment(run, { patterns, range }, operationFor(groups.length)), pathTags });
 }
 
@@ -167,7 +167,7 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
 
 function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionStatement): readonly string[] {
   return paths.flatMap(({ text }) => {
-    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text).forCluster(cluster);
+    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text);
     if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
       throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
     if (kind !== "deleteStorageGroup") return pattern.loggedText;

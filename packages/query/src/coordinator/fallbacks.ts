@@ -22,7 +22,7 @@ export function executeWithFallbacks(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  const result = hasNeedlessQuotes(statement, cluster, options)
+  const result = hasNeedlessQuotes(statement, options)
     ? resolveQuotes(statement, cluster, options).then((resolved) => withTimeItems(resolved, cluster, options))
     : withTimeItems(statement, cluster, options);
   return statement.kind === "select" ? explainingQuotedTexts(result, statement, options) : result;

@@ -1,4 +1,4 @@
-import { hasWildcard, supports } from "@ringtide/common";
+import { hasWildcard } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
 import type { Point, Value } from "@ringtide/tsfile";
@@ -43,7 +43,7 @@ export function fillResult(
   { query, source, budget, pacer }: StepContext & { readonly query: QueryRun },
   runPlan: RunPlan,
 ): Rows {
-  const all = fillRules(items, query.cluster, query.options);
+  const all = fillRules(items, query.options);
   const rules = columns.map(({ type, item }) =>
     item === WHOLE || unfilled.includes(item) ? undefined : ruleFor(all, type),
   );
@@ -81,7 +81,7 @@ interface Filled {
 /**
  * Supplies values for FILL with GROUP BY from outside the range: the windows continue in both directions, and the
  * nearest one with a value is used (per device with ALIGN BY DEVICE). Returns undefined if only windows within the
- * range count, as for some IoTDB releases and while nodes of 0.1.0 may be members.
+ * range count, as for some IoTDB releases.
  */
 function valuesOutside(
   run: QueryRun,
@@ -90,9 +90,7 @@ function valuesOutside(
   runPlan: RunPlan,
 ): ((device: string) => ValuesOutside) | undefined {
   const { grid, byDevice, answers } = source;
-  if (grid === undefined || answers.fillsFromOutside === "never" || !supports(run.cluster, "outerWindows"))
-    return undefined;
-  if (filled.windowSteps === undefined) return undefined;
+  if (grid === undefined || answers.fillsFromOutside === "never" || filled.windowSteps === undefined) return undefined;
   const windows = new OuterWindows(grid.steps, windowGrid(grid.spec), grid.label);
   return (device) => {
     const asked = byDevice ? findAgain(ofOneDevice(source, device), run.cluster) : source;

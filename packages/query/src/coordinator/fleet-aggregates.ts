@@ -151,7 +151,7 @@ async function readLevels(
     ...plan,
     source: { ...source, byDevice: true },
     merge: { by: "device", alwaysStreams: true },
-    steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
+    steps: [{ kind: "measurements", listsSeries: true, ordersByFrom: false }, compute],
   });
   const levels = new LevelAggregation(query, windowsOrRange(source.windows, source.range), step, devices.columns);
   await levels.update(devices.batches);

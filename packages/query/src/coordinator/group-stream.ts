@@ -5,7 +5,6 @@ import {
   hasCode,
   type ReadMessage,
   RingtideError,
-  supports,
 } from "@ringtide/common";
 import { NEWEST_ENCODER_VERSION, sliceBatch } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ReadBlocks, Resumption } from "../api.ts";
@@ -162,7 +161,7 @@ export class GroupStream {
 
   /** Asks for the rest of the response if another replica may be able to send it. Otherwise throws. */
   #resumeAfter(error: RingtideError): void {
-    const { cluster, budget, signal } = this.#run;
+    const { budget, signal } = this.#run;
     const previous = this.#failures.at(-1);
     if (signal.aborted || this.#failures.includes(error)) throw error;
     if (error.code !== "DISK_CORRUPT") {
@@ -181,16 +180,13 @@ export class GroupStream {
     // A local replica that has failed is followed by a remote one, whose rows should be encoded.
     const fragment = { ...this.#fragment, maxSeries, compact: NEWEST_ENCODER_VERSION };
     const isUntouched = !this.#hasAllSeries && this.#last === undefined;
-    this.#waiting = isUntouched
-      ? [{ fragment }]
-      : continuationsOf(fragment, delivered, supports(cluster, "resumedReads"));
+    this.#waiting = isUntouched ? [{ fragment }] : continuationsOf(fragment, delivered);
     this.#askNext({ error, count: this.#failures.length });
   }
 
   /** True if the error says that the replica is gone, rather than that the query is wrong or too large. */
   #isInterruption(error: RingtideError): boolean {
-    const { cluster, options } = this.#run;
-    if (!supports(cluster, "resumedReads") || options.deadline.isOver) return false;
+    if (this.#run.options.deadline.isOver) return false;
     // After two timeouts in a row, the fragment itself is probably too slow.
     if (error.code === "NET_TIMEOUT") return this.#failures.at(-1)?.code !== "NET_TIMEOUT";
     if (error.code === "OVERLOADED" || error.code === "SLOT_NOT_OWNED") return false;
@@ -218,8 +214,7 @@ export class GroupStream {
   #ask(continuation: Continuation, resumes?: Resumption): Request {
     const { cluster, options, signal } = this.#run;
     const how = { deadline: options.deadline, signal, damage: this.#damage(), resumes };
-    const fragment = { ...continuation.fragment, ignoresQuotes: supports(cluster, "quotedNames") };
-    const messages = cluster.run(this.#group, encodeFragment(fragment), how)[Symbol.asyncIterator]();
+    const messages = cluster.run(this.#group, encodeFragment(continuation.fragment), how)[Symbol.asyncIterator]();
     return { ...continuation, messages, hasBegun: false, named: 0 };
   }
 

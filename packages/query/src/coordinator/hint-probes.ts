@@ -1,9 +1,8 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
-import { abortWith, RingtideError, supports } from "@ringtide/common";
+import { abortWith, RingtideError } from "@ringtide/common";
 import {
   type Expression,
   isTimeName,
-  newerFunctionOf,
   oneLine,
   type PathText,
   type Place,
@@ -258,7 +257,7 @@ export interface Suggestion {
 
 /** Edits the user's text, and appends `clause`. Returns undefined if nothing changes, or the outcome is invalid. */
 export function suggest(
-  { options: { sql = "", precision, zone }, notes, cluster }: QueryRun,
+  { options: { sql = "", precision, zone }, notes }: QueryRun,
   original: SelectStatement,
   edits: readonly Edit[],
   clause = "",
@@ -271,8 +270,6 @@ export function suggest(
     if (parsed === undefined) return undefined;
     // The clause would apply to the outer query, or would need other targets in INTO.
     if (clause !== "" && (statement.kind !== "select" || parsed.subquery !== undefined)) return undefined;
-    const [, feature] = newerFunctionOf(parsed) ?? [];
-    if (feature !== undefined && !supports(cluster, feature)) return undefined;
     // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
     const items = parsed.items.flatMap((item) =>
       isTimeName(item.expression)

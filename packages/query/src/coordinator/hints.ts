@@ -3,7 +3,7 @@
  * have a known form, and its first rows a symptom. Only then do further queries check the cause.
  */
 
-import { supports, ticksOf } from "@ringtide/common";
+import { ticksOf } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -104,8 +104,7 @@ export function runWithHints<R extends Rows>(
   plan: Plan,
   runPlan: (run: QueryRun, plan: RowsPlan) => Promise<R>,
 ): Promise<R> {
-  if (run.options.sql === undefined || !run.answers.hasNotes || !supports(run.cluster, "heldValues"))
-    return runPlan(run, plan);
+  if (run.options.sql === undefined || !run.answers.hasNotes) return runPlan(run, plan);
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();
@@ -267,10 +266,10 @@ function itemsWithValues(
 
 /** Gives advice if the statement would have the values that it lacks now, were its series to hold. */
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
-  const { run, select, suspects, probes, joint } = inspection;
+  const { select, suspects, probes, joint } = inspection;
   const { filters, operands } = suspects;
-  const clause = joint === undefined ? "" : clausePerDevice(run, select);
-  if (select.offset > 0 || clause === undefined || filters.length + operands.length === 0) return undefined;
+  const clause = joint === undefined ? "" : clausePerDevice(select);
+  if (select.offset > 0 || filters.length + operands.length === 0) return undefined;
   const perDevice = select.groupByLevels === undefined ? { alignByDevice: true } : { alignByTags: { keys: [] } };
   const aligned = clause === "" ? select : { ...select, ...perDevice };
   const hasValuesIfHeld = (paths: readonly PathText[]): Promise<boolean> =>
@@ -369,22 +368,17 @@ async function hintOnReset(inspection: Inspection): Promise<string | undefined> 
 }
 
 /** `increase` takes every decrease for a reset, so one wrong reading of a meter would add its whole total. */
-async function adviceOnCounter({ run, select, probes }: Inspection, suspect: Call): Promise<string> {
+async function adviceOnCounter({ select, probes }: Inspection, suspect: Call): Promise<string> {
   const name = seriesIn(suspect)[0]?.text;
   const calls = expressionsOf(select)
     .flatMap(callsIn)
     .filter((call) => isGrowth(call) && seriesIn(call)[0]?.text === name);
-  const adviceWith = async (aggregate: string, words: string): Promise<string> => {
-    const text = await probes.suggestValid(
-      select,
-      calls.flatMap((call) => replaced(call, aggregate)),
-    );
-    return text === undefined ? `use ${words} with GROUP BY time()` : `write: ${text}`;
-  };
-  const functions = `increase(${name}) or rate(${name})`;
-  const software = "For a counter that falls only when it restarts from 0";
-  if (!supports(run.cluster, "queryFindings")) return `${software}, ${await adviceWith("increase", functions)}`;
-  return `${software}, use ${functions}. For a meter, ${await adviceWith("consumption", `consumption(${name})`)}`;
+  const text = await probes.suggestValid(
+    select,
+    calls.flatMap((call) => replaced(call, "consumption")),
+  );
+  const advice = text === undefined ? `use consumption(${name}) with GROUP BY time()` : `write: ${text}`;
+  return `For a counter that falls only when it restarts from 0, use increase(${name}) or rate(${name}). For a meter, ${advice}`;
 }
 
 /** True for the usual ways to compute a counter's growth from its differences. */

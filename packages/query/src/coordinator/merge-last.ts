@@ -1,4 +1,4 @@
-import { type ByteCache, type GroupNumber, RingtideError, supports } from "@ringtide/common";
+import { type ByteCache, type GroupNumber, RingtideError } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -66,7 +66,7 @@ export class LastMerge {
   static of(query: QueryRun, plan: RowsPlan): LastMerge | undefined {
     const step = plan.steps.find((one) => one.kind === "last");
     const cache = query.options.lastNames;
-    const isPossible = step !== undefined && cache !== undefined && supports(query.cluster, "lastNames");
+    const isPossible = step !== undefined && cache !== undefined;
     return isPossible && !query.countsBlocks ? new LastMerge(query, plan, step, cache) : undefined;
   }
 

@@ -47,10 +47,7 @@ function functionsOf(reply: GroupReply, { items, levels }: WindowsStep): Rows {
   };
 }
 
-/**
- * Reorders a group's batches to match `columns`. While nodes of 0.1.0 may be members, replicas do not identify their
- * columns, and send them in this order.
- */
+/** Reorders a group's batches to match `columns`. The first batch of each replica names its columns. */
 async function* inOrderOf(
   columns: readonly KeyedColumn[],
   reply: GroupReply,

@@ -1,6 +1,6 @@
-import { hasCode, supports } from "@ringtide/common";
+import { hasCode } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { type SeriesType, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { type SeriesType, typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
@@ -19,7 +19,6 @@ import {
 } from "../plan/type-choice.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact, skipKey } from "../series.ts";
-import { findMeasurements } from "./named-series.ts";
 import { NO_SERIES, withShortPaths } from "./notes.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -53,8 +52,7 @@ export async function withMixedTypes(
   execute: (statement: SelectStatement) => Promise<QueryResult>,
 ): Promise<QueryResult> {
   const maySkip = (options.answers ?? OWN_ANSWERS).mixesTypes || statement.keepsMissing === true;
-  if (!maySkip || statement.last || statement.rowMarker !== undefined || !supports(cluster, "skippedSeries"))
-    return await execute(statement);
+  if (!maySkip || statement.last || statement.rowMarker !== undefined) return await execute(statement);
   const errors: unknown[] = [];
   const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>
     execute(select).catch((error: unknown) => {
@@ -140,7 +138,7 @@ async function countPaths(
 ): Promise<readonly CountedPath[]> {
   const uses = pathUsesOf(select);
   const alignByDevice = select.alignByDevice || select.alignByTags !== undefined;
-  const filtersDevices = alignByDevice || pathTagsOf(select, cluster)?.filtersDevices === true;
+  const filtersDevices = alignByDevice || pathTagsOf(select)?.filtersDevices === true;
   const ownPatterns = ({ text }: PathUse): readonly string[] =>
     patternsOfPath(text, { ...select, alignByDevice }, options);
   // `*` also selects deeper devices, and a filter reads the measurements of each selected device.
@@ -179,24 +177,18 @@ async function countPaths(
 }
 
 interface SeriesCount {
-  /** Undefined before cluster version 5. */
-  readonly count: number | undefined;
+  readonly count: number;
   /** The types that each measurement has. */
   readonly types: ReadonlyMap<string, ReadonlySet<SeriesType>>;
 }
 
-/** Counts the series that a SELECT reads. The responses do not grow with a fleet. Needs `streamedDevices`. */
+/** Counts the series that a SELECT reads. The responses do not grow with a fleet. */
 export async function countSeries(
   select: SelectStatement,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<SeriesCount> {
   const patterns = [...new Set(pathUsesOf(select).flatMap(({ text }) => patternsOfPath(text, select, options)))];
-  if (!supports(cluster, "skippedSeries")) {
-    const found = await findMeasurements(patterns, cluster, options);
-    const types = new Map(Array.from(found, ([name, series]) => [name, new Set(series.map(seriesTypeOf))]));
-    return { count: undefined, types };
-  }
   const found = await seriesByPattern(patterns, select, new QueryRun(cluster, options));
   const series = [...new Set(Array.from(found.values()).flat())];
   const types = new Map<string, Set<SeriesType>>();
@@ -216,7 +208,7 @@ export async function seriesByPattern(
       ...plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "countTypes" }),
       // With `byDevice`, listing the names is not charged any column memory.
       byDevice: true,
-      pathTags: choiceByTags(select.tagCondition, run.cluster, select),
+      pathTags: choiceByTags(select.tagCondition, select),
     };
     const replies = await run.openSelect(new Map(groupsOf(run.cluster, patterns).map((group) => [group, fragment])));
     const found = new Map<string, ResolvedSeries[]>(patterns.map((pattern) => [pattern, []]));

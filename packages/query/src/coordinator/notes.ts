@@ -1,4 +1,4 @@
-import { editDistance, PathPattern, splitPath, supports } from "@ringtide/common";
+import { editDistance, PathPattern, splitPath } from "@ringtide/common";
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
@@ -39,13 +39,13 @@ export async function noteSelected(run: QueryRun, source: Source, found: Matched
   if (missing.length > 0) return noteMissing(run, missing);
   // The check costs a request, so it is made only if the first or last device may have tags in its path.
   const tagged = source.patterns.filter((_, at) => [0, -1].some((end) => found[at]?.at(end)?.device.includes(":")));
-  if (tagged.length > 0 && supports(run.cluster, "pathTags")) await noteUntagged(run, source.patterns, tagged);
+  if (tagged.length > 0) await noteUntagged(run, source.patterns, tagged);
 }
 
 /** Adds a note if a key of GROUP BY TAGS is null in all groups because no series has it. */
 export async function noteGroupedKeys(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
-  const { answers, pathTags, tagKeys = [], patterns } = source;
-  if (!answers.hasNotes || pathTags === undefined) return;
+  const { answers, tagKeys = [], patterns } = source;
+  if (!answers.hasNotes) return;
   const unseen = new Set(tagKeys);
   for (const series of found)
     for (const { tags = "[]" } of series) {
@@ -80,7 +80,7 @@ async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<v
 /** Users of other databases write a tag like a column, as in `WHERE host = 'web1'`. */
 async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
   const name = pattern.nodes.at(-1) ?? "";
-  const mayBeTag = supports(run.cluster, "pathTags") && pattern.nodes.at(-2) === "**";
+  const mayBeTag = pattern.nodes.at(-2) === "**";
   if (mayBeTag && (await tagKeysBelow(run, parentOf(pattern.nodes))).has(name))
     return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`;
   const own = mayBeTag ? ownSeriesOf(pattern) : undefined;

@@ -1,4 +1,3 @@
-import { supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   callOf,
@@ -252,8 +251,8 @@ async function rangeOfValues({ batches }: Rows, pacer: QueryPacer): Promise<Time
 /** Plans the windows. If GROUP BY time() has no lower bound, it first asks for the time of the first point. */
 async function windowsOfSets(run: QueryRun, statement: SelectStatement, runPlan: RunPlan): Promise<SetWindows> {
   const { groupBy, groupByClock, where, alignByTags } = statement;
-  const { now } = run.options;
-  const options = { ...run.options, calendarDays: supports(run.cluster, "calendarDays") };
+  const { options } = run;
+  const { now } = options;
   if (groupByClock === undefined) return { windows: groupBy && windowsOf(groupBy, options).spec, range: ALL_TIMES };
   const range = clockRange(alignByTags?.windowRange ?? timeRangeOf(where, now), now);
   const isOpen = range.from === MIN_TIME;

@@ -3,7 +3,7 @@
  * one a statement means. The lookups see only the series that the user may read.
  */
 
-import { quotedNode, RingtideError, supports, withoutNeedlessQuotes } from "@ringtide/common";
+import { quotedNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import {
   callsIn,
   expressionsOf,
@@ -32,12 +32,12 @@ function isNeedlesslyQuoted({ text, place, isTag }: PathText): boolean {
 }
 
 /** True if `resolveQuotes` may change the statement. */
-export function hasNeedlessQuotes(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): boolean {
-  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes || !supports(cluster, "skippedSeries")) return false;
-  if (statement.kind === "explain") return hasNeedlessQuotes(statement.select, cluster, options);
+export function hasNeedlessQuotes(statement: QueryStatement, options: QueryOptions): boolean {
+  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes) return false;
+  if (statement.kind === "explain") return hasNeedlessQuotes(statement.select, options);
   if (statement.kind !== "select")
     return "path" in statement && statement.path !== undefined && isNeedlesslyQuoted(statement.path);
-  if (statement.subquery !== undefined) return hasNeedlessQuotes(statement.subquery.select, cluster, options);
+  if (statement.subquery !== undefined) return hasNeedlessQuotes(statement.subquery.select, options);
   if (statement.rowMarker !== undefined) return false;
   return (
     statement.from.some(isNeedlesslyQuoted) ||
@@ -70,7 +70,7 @@ export async function resolveSelectQuotes(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<SelectStatement> {
-  if (!hasNeedlessQuotes(select, cluster, options)) return select;
+  if (!hasNeedlessQuotes(select, options)) return select;
   if (select.subquery !== undefined)
     return { ...select, subquery: { select: await resolveSelectQuotes(select.subquery.select, cluster, options) } };
   const spellingsOf = (path: PathText): readonly PathText[] => [path, unquoted(path)];

@@ -1,14 +1,4 @@
-import {
-  abortWith,
-  asRingtideError,
-  type GroupNumber,
-  hasCode,
-  PathPattern,
-  RingtideError,
-  supports,
-  upgradeRequired,
-  within,
-} from "@ringtide/common";
+import { abortWith, asRingtideError, type GroupNumber, hasCode, RingtideError, within } from "@ringtide/common";
 import { type ColumnBatch, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import {
   type AnswerStyle,
@@ -62,10 +52,7 @@ const CLOSED = new RingtideError("QUERY_CANCELLED", "the result was closed");
 const CLOSE_LIMIT_MS = 1000;
 
 /** A fragment without the fields that depend on the group and on the cluster. */
-export type FragmentRequest = Omit<
-  Fragment,
-  "compact" | "namesColumns" | "numbersSeries" | "countsBlocks" | "expired" | "visible" | "hasProperties"
->;
+export type FragmentRequest = Omit<Fragment, "compact" | "numbersSeries" | "countsBlocks" | "expired" | "visible">;
 
 /** Builds a fragment without a filter, with all series aligned by time. */
 export function plainFragment(
@@ -111,7 +98,7 @@ export class QueryRun {
 
   constructor(cluster: QueryCluster, options: QueryOptions, countsBlocks = false) {
     this.cluster = cluster;
-    this.countsBlocks = countsBlocks && supports(cluster, "countedBlocks");
+    this.countsBlocks = countsBlocks;
     this.options = options;
     this.answers = options.answers ?? OWN_ANSWERS;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
@@ -154,27 +141,21 @@ export class QueryRun {
   }
 
   open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>, run: StreamingRun = this): GroupReply[] {
-    if (!supports(this.cluster, "partialWildcards"))
-      for (const fragment of fragments.values()) refuseNewerPaths(fragment);
     const replies = [...fragments].map(([group, fragment]) => {
       const { now } = this.options;
       const { visible } = this.cluster;
       const expired = this.cluster.expired?.(now) ?? [];
       const compact = this.cluster.isLocal?.(group) === true ? undefined : NEWEST_ENCODER_VERSION;
-      const namesColumns = fragment.operation.kind === "aggregate" && supports(this.cluster, "namedColumns");
-      const numbersSeries = this.answers.order !== undefined && supports(this.cluster, "numberedSeries");
+      const numbersSeries = this.answers.order !== undefined;
       const { countsBlocks } = this;
-      const hasProperties = supports(this.cluster, "seriesProperties");
       const asked = {
         ...fragment,
         expired,
         visible,
         compact,
-        namesColumns,
         numbersSeries,
         countsBlocks,
-        hasProperties,
-        reportsFindings: mayHaveFindings(fragment) && supports(this.cluster, "queryFindings"),
+        reportsFindings: mayHaveFindings(fragment),
       };
       return new GroupReply(group, run, asked);
     });
@@ -261,12 +242,6 @@ function unlessClosed(error: unknown): void {
   if (error !== CLOSED) throw error;
 }
 
-function refuseNewerPaths({ patterns, filterPatterns }: FragmentRequest): void {
-  const newer = [...patterns, ...filterPatterns].map((text) => new PathPattern(text)).find(({ isNewer }) => isNewer);
-  if (newer === undefined) return;
-  throw upgradeRequired("partialWildcards", `${newer.path} can be read`);
-}
-
 /** One group's response, with a check that each message is of the expected kind. */
 export class GroupReply {
   readonly group: GroupNumber;
@@ -283,7 +258,7 @@ export class GroupReply {
     this.group = group;
     this.#stream = new GroupStream(run, group, fragment);
     this.#pacer = run.pacer;
-    this.#namesColumns = fragment.namesColumns;
+    this.#namesColumns = fragment.operation.kind === "aggregate";
   }
 
   /** The series that the group has listed, in path order. */

@@ -1,4 +1,4 @@
-import { findPrefix, PathPattern, splitPath, supports } from "@ringtide/common";
+import { findPrefix, PathPattern, splitPath } from "@ringtide/common";
 import { isDeviceKey } from "@ringtide/engine";
 import { type ExplainDeletionStatement, type SummaryStatement, seriesIn } from "@ringtide/sql";
 import {
@@ -8,7 +8,6 @@ import {
   columnFromValues,
   concatBatches,
   DataType,
-  emptyColumn,
   takeRows,
   type Value,
   valuesIn,
@@ -19,7 +18,7 @@ import { limitRows } from "../operators/limit.ts";
 import { sortRows } from "../operators/sort.ts";
 import { childPath, devicesBelow, semantic } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { comparePaths, isExact } from "../series.ts";
+import { comparePaths } from "../series.ts";
 import { browse, hasRows } from "./browse.ts";
 import { explainDeletion } from "./explain-deletion.ts";
 import { batchRows, type KeyedRow, limitKeys, mergeByKey, rowsOf } from "./keyed-rows.ts";
@@ -46,9 +45,7 @@ export async function show(
   if (statement.kind === "summary") return summary(run, statement);
   const { show: dressed } = run.answers;
   const fixesDepth = run.answers.fixesDepth || "hasFixedDepth" in statement;
-  // Nodes of 0.1.0 do not understand the exact-depth marker `!`, and have no paths below a series.
-  const isMarked = fixesDepth && (supports(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));
-  const path = statement.path && { ...statement.path, text: `${statement.path.text}${isMarked ? "!" : ""}` };
+  const path = statement.path && { ...statement.path, text: `${statement.path.text}${fixesDepth ? "!" : ""}` };
   const result = await showOwn(run, { ...statement, path });
   return dressed?.(statement.kind, result, (device) => run.cluster.ttlMsOf?.(device)) ?? result;
 }
@@ -71,10 +68,7 @@ async function showOwn(run: QueryRun, statement: ShowStatement): Promise<ResultS
     case "countDevices":
       return oneNumber(run, rowsIn(await browse(run, statement, ALL_DEVICES)));
     case "countNodes":
-      return oneNumber(
-        run,
-        countNodes(run, new PathPattern(statement.path?.text ?? "root").forCluster(run.cluster), statement.level),
-      );
+      return oneNumber(run, countNodes(run, new PathPattern(statement.path?.text ?? "root"), statement.level));
     case "countTimeseries":
       return await countTimeseries(run, statement);
   }
@@ -131,7 +125,7 @@ function textResult(run: QueryRun, names: readonly string[], batches: AsyncGener
 
 async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGenerator<KeyedRow[]> {
   const { order, partialNamesInSelectOnly } = run.answers;
-  const pattern = new PathPattern(path ?? "root").forCluster(run.cluster);
+  const pattern = new PathPattern(path ?? "root");
   if (partialNamesInSelectOnly && pattern.hasPartialNames) return;
   const groups = run.cluster.storageGroups().filter((group) => pattern.matchesPrefixOf(splitPath(group)));
   const sorted = groups.sort(comparePaths).map((group) => ({ path: group }));
@@ -226,7 +220,7 @@ async function showChildren(
   run: QueryRun,
   { kind, path, offset = 0, limit }: Extract<ShowStatement, { kind: "showChildPaths" | "showChildNodes" }>,
 ): Promise<ResultSet> {
-  const pattern = new PathPattern(path?.text ?? "root").forCluster(run.cluster);
+  const pattern = new PathPattern(path?.text ?? "root");
   if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES support * but not **");
   const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
   const children = limitKeys(kind === "showChildNodes" ? lastNodes(run, paths) : paths, { offset, limit });
@@ -405,17 +399,31 @@ interface SettingColumns {
 const DETAILS: SettingColumns = { names: SERIES_DETAILS, from: detailColumns };
 const STORED_SETTINGS: SettingColumns = { names: ["settings"], from: (settings) => [settings] };
 
-/** Converts a replica's rows to those of SHOW TIMESERIES. Replicas of earlier releases send no properties. */
+/** The columns in which replicas list series. */
+const SERIES_FIELDS = [
+  "path",
+  "type",
+  "encoding",
+  "compression",
+  "id",
+  "alias",
+  "tags",
+  "attributes",
+  "settings",
+] as const;
+type SeriesField = (typeof SERIES_FIELDS)[number];
+
+/** Converts a replica's rows to those of SHOW TIMESERIES. */
 function seriesRows(
-  { rows, columns: listed }: ColumnBatch,
+  batch: ColumnBatch,
   storageGroupOf: (path: string) => string | null,
   extra: SettingColumns | undefined,
 ): ColumnBatch {
-  const none = emptyColumn(DataType.TEXT, rows);
-  const [paths = none, types, encodings, compressions, , aliases, tags, attributes, settings = none] = listed;
-  const groups = textColumn(valuesIn(paths).map((path) => storageGroupOf(String(path)) ?? undefined));
-  const columns = [paths, aliases, groups, types, encodings, compressions, tags, attributes].map((one) => one ?? none);
-  return { rows, times: undefined, columns: [...columns, ...(extra?.from(settings) ?? [])] };
+  const field = (name: SeriesField): Column => columnAt(batch, SERIES_FIELDS.indexOf(name));
+  const groups = textColumn(valuesIn(field("path")).map((path) => storageGroupOf(String(path)) ?? undefined));
+  const others = (["type", "encoding", "compression", "tags", "attributes"] as const).map(field);
+  const columns = [field("path"), field("alias"), groups, ...others, ...(extra?.from(field("settings")) ?? [])];
+  return { rows: batch.rows, times: undefined, columns };
 }
 
 function detailColumns(settings: Column): Column[] {

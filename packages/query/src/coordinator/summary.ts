@@ -38,7 +38,7 @@ function summaryRows(run: QueryRun, statement: SummaryStatement): Rows {
   const patterns = patternsOf(statement).filter(({ length }) => length <= MAX_PATH_LENGTH);
   const fragment = plainFragment(run, { patterns, range: range ?? ALL_TIMES }, { kind: "summary", of, keys, limit });
   const groups = run.cluster.groupsOf([new PathPattern("root.**")]);
-  const pathTags = choiceByTags(tagCondition, run.cluster);
+  const pathTags = choiceByTags(tagCondition);
   const rows = mergeByKey(run.openAll(groups, { ...fragment, pathTags, needsPoint: range !== undefined }));
   return of === "names" || of === "columns" ? rows : withMergedLists(run, rows, limit);
 }

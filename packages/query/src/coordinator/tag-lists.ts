@@ -18,7 +18,7 @@ export function openTagLists(run: QueryRun, text: string, { key, tagCondition, l
   const patterns = path.endsWith(".**") ? [path] : [path, `${path}.**`];
   const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "listTags", key, limit });
   const groups = new Set(run.cluster.groupsOf(devicesBelow(path)));
-  return run.openAll([...groups], { ...fragment, pathTags: choiceByTags(tagCondition, run.cluster) });
+  return run.openAll([...groups], { ...fragment, pathTags: choiceByTags(tagCondition) });
 }
 
 /** The most keys that each group lists for a note. */

@@ -1,4 +1,3 @@
-import { floorDivide } from "@ringtide/common";
 import type { Literal } from "@ringtide/sql";
 import {
   type Column,
@@ -284,9 +283,8 @@ function fillColumn(rows: FilledRows, at: number, type: SeriesType, rule: Column
     case "previous":
     case "untilLast":
       return withPrevious(rows, column, rule, edges);
-    case "weighted":
     case "linear":
-      return withLines(rows, column, { ...rule, type, method: rule.method }, edges);
+      return withLines(rows, column, { ...rule, type }, edges);
   }
 }
 
@@ -373,7 +371,6 @@ function withPrevious(
 
 interface Line extends ColumnFill {
   readonly type: SeriesType;
-  readonly method: "weighted" | "linear";
 }
 
 function withLines({ batch, descending }: FilledRows, column: Column, rule: Line, { before, after }: Edges): Column {
@@ -398,14 +395,14 @@ function withLines({ batch, descending }: FilledRows, column: Column, rule: Line
 }
 
 function valueBetween(
-  { type, method, before, after, isNear }: Line,
+  { type, before, after, isNear }: Line,
   [from, to]: readonly [Point, Point],
   time: bigint,
 ): Value | undefined {
   if (before !== undefined && time - from.time > before) return undefined;
   if (after !== undefined && to.time - time > after) return undefined;
   if (isNear !== undefined && !(isNear(from.time, time) && isNear(to.time, time))) return undefined;
-  return interpolate(type, method, [from, to], time);
+  return interpolate(type, [from, to], time);
 }
 
 function timeOf({ times }: ColumnBatch, row: number): bigint {
@@ -443,14 +440,12 @@ export function isInterpolated(type: SeriesType): boolean {
 /** Interpolates linearly between two points. Returns undefined if the type cannot be interpolated. */
 export function interpolate(
   type: SeriesType,
-  method: "weighted" | "linear",
   [before, after]: readonly [Point, Point],
   time: bigint,
 ): Value | undefined {
   if (!isInterpolated(type)) return undefined;
   const passed = time - before.time;
   const whole = after.time - before.time;
-  if (method === "weighted") return weightedMean(type, [before, after], passed, whole);
   if (type === DataType.INT32 || storedType(type) === DataType.INT64) {
     const from = BigInt(before.value);
     // Truncate the increment toward zero, as IoTDB does, so that falling values do not drop too early.
@@ -459,20 +454,8 @@ export function interpolate(
   }
   const from = Number(before.value);
   const added = ((Number(after.value) - from) * Number(passed)) / Number(whole);
-  // The difference of very large values can overflow to infinity.
-  return Number.isFinite(added) ? from + added : weightedMean(type, [before, after], passed, whole);
-}
-
-/** Weights the two values by distance. The result may differ from linear interpolation in the last digit. */
-function weightedMean(
-  type: SeriesType,
-  [before, after]: readonly [Point, Point],
-  passed: bigint,
-  whole: bigint,
-): Value | undefined {
-  if (typeof before.value === "bigint" && typeof after.value === "bigint")
-    return before.value + floorDivide((after.value - before.value) * passed, whole);
+  if (Number.isFinite(added)) return from + added;
+  // The difference of very large values has overflowed, so weight the two values by distance.
   const part = Number(passed) / Number(whole);
-  const value = Number(before.value) * (1 - part) + Number(after.value) * part;
-  return type === DataType.INT32 ? Math.floor(value) : value;
+  return from * (1 - part) + Number(after.value) * part;
 }

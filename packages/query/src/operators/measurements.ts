@@ -52,7 +52,7 @@ export async function alignMeasurements(
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
   const columns = await (run.source.pathTags?.rowMarker === undefined ? columnsOf : columnsByType)(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
-  const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run, one, slice, columns, step);
+  const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run, one, slice, columns);
   // Joining a device that lacks nearly all columns copies its nulls. That is wasted if the result separates the devices.
   const staysApart = ({ part }: MergedRun) =>
     !mixesDevices && (part.columns ?? part.series).length * SPARSE_RATIO < columns.length;
@@ -182,18 +182,9 @@ function projectPart(
   { group, part }: MergedRun,
   batch: ColumnBatch,
   columns: readonly MeasurementColumn[],
-  step: MeasurementsStep,
 ): ColumnBatch {
   const { series } = part;
-  // Replicas of release 0.1.0 do not name their columns, which are then in the order that is derived here.
-  const named =
-    part.columns ??
-    aggregateColumns(
-      step.items,
-      series.map((one) => ({ ...one, device: "", path: "" })),
-      false,
-    );
-  const sent = new SentColumns(group, named, (at) => series[at]?.measurement ?? "");
+  const sent = new SentColumns(group, part.columns ?? [], (at) => series[at]?.measurement ?? "");
   const positions = new Map(series.map(({ measurement }, at) => [measurement, at]));
   const blanks = new Map<SeriesType, Column>();
   const values = columns.map((column, likely): Column => {

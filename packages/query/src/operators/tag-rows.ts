@@ -73,8 +73,7 @@ export class TagColumns {
  */
 export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
-  if (source.pathTags !== undefined && source.compared.length > 0 && source.answers.hasNotes)
-    run.notes.push(JOINT_FILTER);
+  if (source.compared.length > 0 && source.answers.hasNotes) run.notes.push(JOINT_FILTER);
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
   const columns = new TagColumns(step);
   const groups = new Map<string, TagGroup>();

@@ -1,4 +1,4 @@
-import { nameOfNode, supports, TICKS_PER_MS } from "@ringtide/common";
+import { nameOfNode, TICKS_PER_MS } from "@ringtide/common";
 import {
   type CalendarOptions,
   type Duration,
@@ -9,7 +9,7 @@ import {
   type SelectStatement,
 } from "@ringtide/sql";
 import { SeriesType } from "@ringtide/tsfile";
-import type { QueryCluster, QueryOptions } from "../api.ts";
+import type { QueryOptions } from "../api.ts";
 import { type LimitStep, type PlannedColumn, type PlannedKey, type Source, type Step, WHOLE } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
 import type { PlannedItems } from "./items.ts";
@@ -125,38 +125,33 @@ function keysToSort(keys: readonly PlannedKey[], { source, hasTime, repeatsTimes
 const DAY_MS = 86_400_000n;
 
 /** Returns the FILL rules for rows at arbitrary timestamps, with distances in ticks. */
-export function fillRules(items: readonly FillItem[], cluster: QueryCluster, calendar: CalendarOptions): ColumnFill[] {
+export function fillRules(items: readonly FillItem[], calendar: CalendarOptions): ColumnFill[] {
   const day = DAY_MS * TICKS_PER_MS[calendar.precision];
   // The extra day covers daylight saving time changes.
   const atMost = (span: Duration | undefined) =>
     span && (span.months === 0 ? span.ticks : (31n * BigInt(span.months) + 1n) * day);
   return items.map((item) => {
-    const rule = { ...ruleOf(item, cluster), before: atMost(item.before), after: atMost(item.after) };
+    const rule = { ...ruleOf(item), before: atMost(item.before), after: atMost(item.after) };
     const hasMonths = [item.before, item.after].some((span) => span !== undefined && span.months !== 0);
     return hasMonths ? { ...rule, isNear: withinMonths(item, calendar, day) } : rule;
   });
 }
 
 /** Returns the FILL rules for a single row at `time`, where calendar months have a known length. */
-export function fillRulesAt(
-  time: bigint,
-  items: readonly FillItem[],
-  cluster: QueryCluster,
-  options: QueryOptions,
-): ColumnFill[] {
+export function fillRulesAt(time: bigint, items: readonly FillItem[], options: QueryOptions): ColumnFill[] {
   const exact = (span: Duration | undefined, sign: 1 | -1) =>
     span && (span.months === 0 ? span.ticks : (monthAdder(options)(time, sign * span.months) - time) * BigInt(sign));
   return items.map((item) => {
     const isPrevious = item.method === "untilLast" && options.answers?.fillsPastLast === true;
-    const rule = ruleOf(isPrevious ? { ...item, method: "previous" } : item, cluster);
+    const rule = ruleOf(isPrevious ? { ...item, method: "previous" } : item);
     return { ...rule, before: exact(item.before, -1), after: exact(item.after, 1) };
   });
 }
 
-function ruleOf({ type, method, value }: FillItem, cluster: QueryCluster): Omit<ColumnFill, "before" | "after"> {
+function ruleOf({ type, method, value }: FillItem): Omit<ColumnFill, "before" | "after"> {
   return {
     type: type === "ALL" ? undefined : SeriesType[type],
-    method: method === "linear" && !supports(cluster, "exactLines") ? "weighted" : method,
+    method,
     ...(value !== undefined && { value }),
   };
 }

@@ -1,6 +1,6 @@
 /* Plans a SELECT that uses held values. Replicas aggregate them if each device can be treated by itself. */
 
-import { hasWildcard, supports, TICKS_PER_MS, upgradeRequired } from "@ringtide/common";
+import { hasWildcard, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   aggregatesLocfOverTime,
@@ -24,7 +24,7 @@ import {
   singleTime,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
-import type { QueryCluster, QueryOptions } from "../api.ts";
+import type { QueryOptions } from "../api.ts";
 import {
   followsFirstSeries,
   isHeldAggregate,
@@ -87,10 +87,8 @@ export class HeldPlanner {
   readonly #holdsKeys: boolean;
 
   /** Returns undefined if the statement has no held values. */
-  static of(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): HeldPlanner | undefined {
-    if (!usesHeldValues(statement)) return undefined;
-    if (supports(cluster, "heldValues")) return new HeldPlanner(statement, options);
-    throw upgradeRequired("heldValues", "held values and counters can be used");
+  static of(statement: SelectStatement, options: QueryOptions): HeldPlanner | undefined {
+    return usesHeldValues(statement) ? new HeldPlanner(statement, options) : undefined;
   }
 
   private constructor(statement: SelectStatement, { now, precision, computesHere }: QueryOptions) {

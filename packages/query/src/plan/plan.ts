@@ -1,12 +1,10 @@
-import { supports, upgradeRequired } from "@ringtide/common";
-import { calledName, hasValueGroups, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
+import { calledName, hasValueGroups, type SelectStatement, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
-import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
+import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import { needsSeries } from "../expressions/nulls.ts";
 import { joinsRows, looksAround } from "../expressions/operands.ts";
 import type { FillRule } from "../fill-rule.ts";
 import type {
-  AggregateItem,
   AggregateLevelsStep,
   AggregateStep,
   ComputeStep,
@@ -51,12 +49,12 @@ export function planOf(asked: SelectStatement, cluster: QueryCluster, options: Q
 }
 
 function plainPlan(written: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
-  const held = HeldPlanner.of(written, cluster, options);
+  const held = HeldPlanner.of(written, options);
   const statement = held?.statement ?? written;
-  if (statement.last) return lastPlan(sourceOf(statement, cluster, options), statement, cluster);
+  if (statement.last) return lastPlan(sourceOf(statement, cluster, options), statement);
   const items = new PlannedItems(statement.items);
   const clauses = rowClauses(statement, items);
-  const { read, ofRows, compute } = stagesOf(items, statement, held, cluster, options);
+  const { read, ofRows, compute } = stagesOf(items, statement, held, options);
   const ofPoints = sourceOf({ ...statement, items: read }, cluster, options);
   const found = held?.completeSource(ofPoints, read) ?? ofPoints;
   const holding = held?.holdSteps(read, found) ?? [];
@@ -102,7 +100,7 @@ function plainPlan(written: SelectStatement, cluster: QueryCluster, options: Que
     return finished(rows, [...(held?.secondsSteps(source) ?? []), ...steps], { ...answer, operation });
   }
   if (isFilled && singleTime(statement.where) !== undefined && source.answers.fillsFromOutside !== "never") {
-    const rows = oneTimeRows(source, statement, cluster, options);
+    const rows = oneTimeRows(source, statement, options);
     return finished(rows, steps, { ...answer, descending: false, operation: "FILL" });
   }
   const rows = seriesRows(source, reads);
@@ -135,17 +133,13 @@ function stagesOf(
   items: PlannedItems,
   statement: SelectStatement,
   held: HeldPlanner | undefined,
-  cluster: QueryCluster,
   options: QueryOptions,
 ): Stages {
   const { where, alignByDevice, groupByRows, having } = statement;
   const { answers = OWN_ANSWERS, now } = options;
-  const readsRows = alignByDevice && runsOnCoordinator(statement, cluster, options);
+  const readsRows = alignByDevice && runsOnCoordinator(statement, options);
   const filters = filtersDevicesOnCoordinator(statement, readsRows);
-  if (filters && where !== undefined) {
-    checkRowByRow(where);
-    if (options.computesHere !== true) refuseDeepDevices(statement, answers);
-  }
+  if (filters && where !== undefined) checkRowByRow(where);
   return items.stages({
     now,
     calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
@@ -155,17 +149,6 @@ function stagesOf(
     decider: groupByRows?.decider,
     held,
   });
-}
-
-/** `*` also matches deeper devices, for which the series of a coordinator-side filter would not be found. */
-function refuseDeepDevices({ items }: SelectStatement, { fixesDepth }: AnswerStyle): void {
-  const isDeep = !fixesDepth && items.some(({ expression }) => seriesIn(expression).some(({ text }) => text === "*"));
-  if (!isDeep) return;
-  throw upgradeRequired(
-    "computedFilters",
-    "SELECT * with ALIGN BY DEVICE can use this condition",
-    "until then, list the series",
-  );
 }
 
 /**
@@ -208,7 +191,7 @@ export function windowRows(source: Source, steps: readonly Step[]): RowsPlan {
   const { windows } = source;
   const rows = rawRows(source, false, ALL_ROWS);
   const again = steps.map((step) => (step.kind === "aggregate" ? { ...step, windows, descending: false } : step));
-  return { ...rows, steps: [...rows.steps, listingSeries(arranged(source, [])), ...again] };
+  return { ...rows, steps: [...rows.steps, listingSeries(arranged(source)), ...again] };
 }
 
 /** Completes a plan with the steps that produce the final result. */
@@ -250,14 +233,14 @@ function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const pushedLimit = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: maxRows };
   const rows = rawRows(source, descending, pushedLimit);
   const first = fill.length > 0 && maxRows !== undefined ? limited(0, maxRows) : [];
-  return { ...rows, steps: [...rows.steps, { kind: "notes" }, arranged(source, []), ...first] };
+  return { ...rows, steps: [...rows.steps, { kind: "notes" }, arranged(source), ...first] };
 }
 
 const ALL_ROWS = { offset: 0, limit: undefined };
 
 /** Returns the step that arranges the result columns. */
-function arranged({ byDevice, ordersByFrom, levels }: Source, items: readonly AggregateItem[]): Step {
-  return byDevice ? { kind: "measurements", items, listsSeries: false, ordersByFrom } : { kind: "columns", levels };
+function arranged({ byDevice, ordersByFrom, levels }: Source): Step {
+  return byDevice ? { kind: "measurements", listsSeries: false, ordersByFrom } : { kind: "columns", levels };
 }
 
 /** A device without points still has aggregates, so an `aggregate` step must learn of it. */
@@ -290,7 +273,7 @@ function rawRows(
 function functionRows(source: Source, descending: boolean): RowsPlan {
   const { windows, levels, byDevice } = source;
   const items = aggregateItems(source);
-  const columns = arranged(source, items);
+  const columns = arranged(source);
   const aggregate = { kind: "windows", items, windows, levels, descending } as const;
   const replicaSteps = [...replicaFilter(source), aggregate];
   const steps: Step[] = byDevice ? [{ kind: "notes" }, columns] : [columns, { kind: "notes" }];
@@ -302,22 +285,12 @@ function functionRows(source: Source, descending: boolean): RowsPlan {
 }
 
 /** Plans FILL at a single timestamp: one row, in which nulls are filled from the surrounding points. */
-function oneTimeRows(
-  source: Source,
-  statement: SelectStatement,
-  cluster: QueryCluster,
-  options: QueryOptions,
-): RowsPlan {
+function oneTimeRows(source: Source, statement: SelectStatement, options: QueryOptions): RowsPlan {
   const time = source.range.from;
   if (source.range.to !== time || source.predicate !== undefined) {
     throw semantic("FILL at a single timestamp requires WHERE time = TIMESTAMP and no other condition");
   }
-  const rules = fillRulesAt(time, statement.fill, cluster, options).map(replicaRule);
-  const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
-  if (isNew && !supports(cluster, "newFills")) {
-    const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";
-    throw upgradeRequired("newFills", `${what} can be used at a single timestamp`);
-  }
+  const rules = fillRulesAt(time, statement.fill, options).map(replicaRule);
   if (source.answers.fillsOtherTypes && !rules.some(({ type }) => type === undefined))
     rules.push({ type: undefined, method: "previous", before: undefined, after: undefined });
   return {
@@ -325,7 +298,7 @@ function oneTimeRows(
     replicaSteps: [{ kind: "fillAt", time, rules }],
     merge: mergeOf(source),
     descending: false,
-    steps: [{ kind: "notes" }, arranged(source, [])],
+    steps: [{ kind: "notes" }, arranged(source)],
   };
 }
 
@@ -337,14 +310,11 @@ function replicaRule({ method, ...rule }: ColumnFill): FillRule {
 }
 
 /** Plans SELECT LAST: one row per series, in path order. */
-function lastPlan(source: Source, statement: SelectStatement, cluster: QueryCluster): Plan {
+function lastPlan(source: Source, statement: SelectStatement): Plan {
   const { offset, limit, orderBy = [] } = statement;
   const { answers, range, predicate } = source;
   // Some clients expect a series to be omitted if its last point is after the range.
   const checksEndOnCoordinator = answers.lastHasEnd && predicate === undefined;
-  const isPassing = predicate !== undefined || (range.to !== MAX_TIME && !checksEndOnCoordinator);
-  if (isPassing && !supports(cluster, "lastPassing"))
-    throw semantic("SELECT LAST supports only WHERE time > or time >= until all nodes have this version");
   const keys = orderBy.map(({ expression, ...order }): PlannedKey => {
     const name = expression.kind === "series" ? expression.path.text : "";
     return { ...order, by: expression.kind === "time" ? "time" : { name } };
@@ -363,7 +333,7 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
         kind: "last",
         names: answers.lastColumns,
         until: checksEndOnCoordinator ? range.to : undefined,
-        ordersNames: answers.order !== undefined && supports(cluster, "numberedSeries"),
+        ordersNames: answers.order !== undefined,
         numbersValues: sorts,
       },
       ...(sorts ? [{ kind: "sort", keys, maxRows } as const] : []),

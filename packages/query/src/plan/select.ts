@@ -1,19 +1,9 @@
-import {
-  assert,
-  type BrokenRule,
-  type GroupNumber,
-  hasWildcard,
-  PathPattern,
-  RingtideError,
-  supports,
-  upgradeRequired,
-} from "@ringtide/common";
+import { assert, type BrokenRule, type GroupNumber, hasWildcard, PathPattern, RingtideError } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   type AggregateName,
   calledName,
   type Expression,
-  entryOf,
   isAggregate,
   nodesOfTarget,
   type SelectItem,
@@ -31,7 +21,7 @@ import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clockRange, clockWindows } from "./clock.ts";
 import { keyNamedBy } from "./keys.ts";
-import { isTest, leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
+import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
 import { type WindowOptions, windowsOf } from "./windows.ts";
 
 /**
@@ -98,7 +88,7 @@ function checkByDevice(statement: SelectStatement): void {
 
 export function sourceOf(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Source {
   const { answers = OWN_ANSWERS } = options;
-  const isOnCoordinator = runsOnCoordinator(statement, cluster, options);
+  const isOnCoordinator = runsOnCoordinator(statement, options);
   if (statement.alignByDevice) checkByDevice(statement);
   const prefixes = prefixesOf(statement, answers);
   const patternsOf = (path: string) => seriesPatterns(path, statement, options);
@@ -119,7 +109,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     };
   });
   const expand = (series: string) => [...new Set(prefixes.flatMap((prefix) => patternsOf(joinPath(prefix, series))))];
-  const pathTags = pathTagsOf(statement, cluster);
+  const pathTags = pathTagsOf(statement);
   const isPerDevice = filtersEachDevice({ byDevice: statement.alignByDevice, pathTags });
   const { range, rest } = conditionOf(statement, options.now, isPerDevice ? (series) => [series] : expand);
   const compared = isPerDevice || rest === undefined ? [] : leafSeries(rest);
@@ -133,7 +123,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     items,
     patterns: selected,
     filterPatterns,
-    ...timesOf(statement, range, { ...options, calendarDays: supports(cluster, "calendarDays") }),
+    ...timesOf(statement, range, options),
     // In this case, the compute step applies the filter.
     predicate: filtersDevicesOnCoordinator(statement, isOnCoordinator) ? undefined : rest,
     runsOnCoordinator: isOnCoordinator,
@@ -294,13 +284,11 @@ export function tagPredicateOf(condition: Expression): Predicate {
   return predicateOf(condition, { now: 0n, expand: (key) => [key] });
 }
 
-/** Describes how replicas choose series by a condition on tags, or by none. Throws if some nodes cannot. */
+/** Describes how replicas choose series by a condition on tags, or by none. */
 export function choiceByTags(
   condition: Expression | undefined,
-  cluster: QueryCluster,
   { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
 ): PathTags {
-  if (!supports(cluster, "pathTags")) throw upgradeRequired("pathTags", "queries by tag can be used");
   return {
     condition: condition && tagPredicateOf(condition),
     fullPatterns: [],
@@ -310,24 +298,18 @@ export function choiceByTags(
   };
 }
 
-/**
- * Returns undefined if a SELECT does not need the tags in paths. While some nodes do not know them, GROUP BY TAGS keeps
- * its earlier meaning in all groups: it sees only stored tags, and a filter must hold for all devices at once.
- */
-export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
+/** Returns undefined if a SELECT does not need the tags in paths. */
+export function pathTagsOf(statement: SelectStatement): PathTags | undefined {
   const { items, where, tagCondition, groupByTags, wildcardTypes, skipped, rowMarker } = statement;
-  if (rowMarker !== undefined) {
-    if (supports(cluster, "tables")) return { ...choiceByTags(tagCondition, cluster, statement), rowMarker };
-    throw upgradeRequired("tables", "ALL AS can be used");
-  }
-  const isGrouped = groupByTags !== undefined && supports(cluster, "pathTags");
+  if (rowMarker !== undefined) return { ...choiceByTags(tagCondition, statement), rowMarker };
+  const isGrouped = groupByTags !== undefined;
   if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
     return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
   const namesMeasurements = () =>
     seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
     items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
-  return { ...choiceByTags(tagCondition, cluster, statement), filtersDevices: isGrouped && namesMeasurements() };
+  return { ...choiceByTags(tagCondition, statement), filtersDevices: isGrouped && namesMeasurements() };
 }
 
 function isOneNode(path: string): boolean {
@@ -335,29 +317,23 @@ function isOneNode(path: string): boolean {
 }
 
 /**
- * True if replicas must send raw rows for the coordinator to filter and aggregate, because some replicas do not support
- * the statement or because it needs the points of all groups on one node.
+ * True if replicas must send raw rows for the coordinator to filter and aggregate, because the caller asks for that, or
+ * because an aggregate needs the points of all groups on one node.
  */
 export function runsOnCoordinator(
-  { items, where, groupByLevels, having, withoutNull, orderBy = [] }: SelectStatement,
-  cluster: QueryCluster,
+  { items, groupByLevels, having, withoutNull, orderBy = [] }: SelectStatement,
   { computesHere }: QueryOptions,
 ): boolean {
-  if (computesHere === true || (!supports(cluster, "computedFilters") && where !== undefined && isComputed(where)))
-    return true;
-  const knowsAll = supports(cluster, "laterAggregates");
-  if (knowsAll && groupByLevels === undefined) return false;
+  if (computesHere === true) return true;
+  if (groupByLevels === undefined) return false;
   const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   const aggregates = [...columns, ...(having === undefined ? [] : [having])].flatMap(operandsIn).flatMap(aggregateIn);
-  if (groupByLevels !== undefined && aggregates.some((name) => !needsCoordinator(name) && needsAllPoints(name)))
-    return true;
-  if (groupByLevels !== undefined && groupByLevels.length > 1 && !knowsAll) return true;
-  return !knowsAll && !aggregates.every(isKnownToAll);
+  return aggregates.some((name) => !needsCoordinator(name) && needsAllPoints(name));
 }
 
 /**
  * True if the coordinator filters the rows of ALIGN BY DEVICE. It then selects the filter's series, which a condition on
- * tags might leave out. Replicas that support such a condition support every filter, so they apply it instead.
+ * tags might leave out. With such a condition, the replicas therefore apply the filter.
  */
 export function filtersDevicesOnCoordinator(
   { alignByDevice, tagCondition }: SelectStatement,
@@ -368,24 +344,4 @@ export function filtersDevicesOnCoordinator(
 
 function aggregateIn(operand: Expression): readonly AggregateName[] {
   return operand.kind === "call" && isAggregate(operand.function) ? [operand.function] : [];
-}
-
-/** Replicas below cluster version 3 support only the aggregates from `count` to `last_value`. */
-function isKnownToAll(name: AggregateName): boolean {
-  return entryOf(name).number <= entryOf("last_value").number;
-}
-
-/** True if any part of the condition is more than a comparison of the time or one series with constants. */
-function isComputed(condition: Expression): boolean {
-  if (condition.kind !== "call") return true;
-  const { function: name, inputs } = condition;
-  return name === "and" || name === "or" || name === "not"
-    ? inputs.some(isComputed)
-    : !isTest(condition) || inputs.some(isLaterConstant);
-}
-
-/** True for constant types that replicas without computed filters cannot decode. */
-function isLaterConstant(input: Expression): boolean {
-  if (input.kind !== "constant") return false;
-  return input.value.kind === "blob" || (input.value.kind === "text" && input.value.ticks !== undefined);
 }

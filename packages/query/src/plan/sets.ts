@@ -1,4 +1,4 @@
-import { assert, hasWildcard, supports, upgradeRequired } from "@ringtide/common";
+import { assert, hasWildcard } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
@@ -96,7 +96,7 @@ class SetPlanner {
     const { alignByTags, having, groupByRows } = statement;
     assert(alignByTags !== undefined, "the statement has ALIGN BY TAGS");
     this.#context = context;
-    this.#held = HeldPlanner.of(statement, context.cluster, context.options);
+    this.#held = HeldPlanner.of(statement, context.options);
     this.#statement = this.#held?.statement ?? statement;
     this.#byTags = alignByTags;
     this.#windows = windows;
@@ -414,8 +414,6 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
-  if (read.pathKeys?.levels !== undefined && !supports(cluster, "composedClauses"))
-    throw upgradeRequired("composedClauses", "LEVEL can be used with other groups");
   const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
   const source = sourceOfDevices(
     { from, items: numbers.map((item) => read.items[item] as SelectItem) },
@@ -429,7 +427,7 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   const { range, rest: predicate } = splitByTime(
     where && predicateOf(withNamedTags(where), { now: options.now, expand: (name) => [name] }),
   );
-  const pathTags = { ...choiceByTags(read.tagCondition, cluster, read), filtersDevices: true };
+  const pathTags = { ...choiceByTags(read.tagCondition, read), filtersDevices: true };
   const replicaSteps: ReplicaStep[] = filtered.length > 0 ? [{ kind: "filter" }] : [];
   const aggregates = aggregateItems(source);
   if (aggregates.length > 0)
@@ -478,7 +476,7 @@ export function allSets(
     keepsEmptySets: true,
   };
   return {
-    source: { ...source, pathTags: { ...choiceByTags(tagCondition, cluster, select), filtersDevices: true } },
+    source: { ...source, pathTags: { ...choiceByTags(tagCondition, select), filtersDevices: true } },
     replicaSteps: [],
     merge: { by: "tag set", items: [], operation },
     descending: false,

@@ -74,9 +74,9 @@ export function needsSplit(select: SelectStatement, context: PlanContext): boole
 /** True if the coordinator filters the held values of GROUP BY TAGS, for which it needs the rows of each device. */
 function filtersHeldRowsHere(
   { groupByTags: keys = [], ...select }: SelectStatement,
-  { cluster, options }: PlanContext,
+  { options }: PlanContext,
 ): boolean {
-  const held = HeldPlanner.of(withoutWindowEnds({ ...select, alignByTags: { keys } }), cluster, options);
+  const held = HeldPlanner.of(withoutWindowEnds({ ...select, alignByTags: { keys } }), options);
   return held?.isOnReplicas === false && seriesIn(held.where).length > 0;
 }
 

@@ -4,8 +4,8 @@
  * a few series with many points or windows.
  */
 
-import { hasWildcard, supports } from "@ringtide/common";
-import type { QueryCluster, QueryOptions } from "../api.ts";
+import { hasWildcard } from "@ringtide/common";
+import type { QueryOptions } from "../api.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
@@ -27,19 +27,17 @@ const FEW_WINDOWS = 64;
 const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
 
 /** Returns undefined if the plan's result depends on having all its columns at once. */
-export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster): Streaming | undefined {
+export function streamingOf({ source, steps }: RowsPlan): Streaming | undefined {
   if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
   const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
-  if (first?.kind === "level" && second?.kind === "tags" && supports(cluster, "skippedSeries"))
-    return { of: "tag sets", lastStep: second };
+  if (first?.kind === "level" && second?.kind === "tags") return { of: "tag sets", lastStep: second };
   if (first?.kind !== "compute" || !aggregatesLevels(second)) return undefined;
   // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
   const isPerSeries = first.items.every(
     ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
   );
   const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
-  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !supports(cluster, "streamedDevices"))
-    return undefined;
+  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined) return undefined;
   return { of: "devices", compute: first, lastStep: second };
 }
 

@@ -1,4 +1,4 @@
-import { RingtideError, supports, upgradeRequired } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import { type Call, entryOf, type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { Plan } from "../model.ts";
@@ -26,7 +26,6 @@ export function tagPlan(
 ): Plan {
   const { items, where, groupByTags: keys, offset, limit } = statement;
   const { answers = OWN_ANSWERS } = options;
-  if (!supports(cluster, "seriesProperties")) throw upgradeRequired("seriesProperties", "GROUP BY TAGS can be used");
   for (const { expression } of items)
     if (expression.kind === "call" && UNGROUPED.includes(expression.function))
       throw new RingtideError(

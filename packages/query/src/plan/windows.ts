@@ -127,8 +127,6 @@ export const MAX_CALENDAR_WINDOWS = 100_000;
 
 export interface WindowOptions extends CalendarOptions {
   readonly now: bigint;
-  /** True if days and weeks follow the calendar, false if a day is always 24 hours. */
-  readonly calendarDays: boolean;
 }
 
 /**
@@ -185,7 +183,7 @@ type Ends = readonly [first: bigint, last: bigint];
  */
 function followsCalendar({ interval, step }: GroupByTime, [first, last]: Ends, options: WindowOptions): boolean {
   if (interval.months !== 0 || step.months !== 0) return true;
-  if (!options.calendarDays || isFixedOffset(options.zone)) return false;
+  if (isFixedOffset(options.zone)) return false;
   const { from, to } = calendarReach(options);
   return step.days !== undefined && first >= from && last + interval.ticks <= to;
 }

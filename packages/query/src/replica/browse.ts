@@ -4,7 +4,7 @@ import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typ
 import { textColumn } from "../columns.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
-import { nodesOf, patternIn } from "./device-paths.ts";
+import { nodesOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { foundDevices, foundRuns, foundSeries } from "./search.ts";
 import type { Run } from "./series-runs.ts";
@@ -34,18 +34,16 @@ function jsonOf(pairs: ReadonlyMap<string, string> | undefined): string | undefi
 }
 
 /**
- * Runs SHOW TIMESERIES in path order. The columns are path, type, encoding and compression, then on request the series
- * number, then alias, tags, attributes and settings.
+ * Runs SHOW TIMESERIES in path order. The columns are path, type, encoding and compression, then the series
+ * number, alias, tags, attributes and settings.
  */
 export function listSeries(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
-  const { patterns, numbersSeries, hasProperties } = context.fragment;
-  const fields = hasProperties === true ? SERIES_FIELDS : SERIES_FIELDS.slice(0, numbersSeries ? 5 : 4);
-  return listed(context, foundSeries(context, patterns, limit), fields, limit);
+  return listed(context, foundSeries(context, context.fragment.patterns, limit), SERIES_FIELDS, limit);
 }
 
 /**
- * Runs SHOW DEVICES. Devices are in the order of their series, as if each path ended with a dot. On request, the
- * aligned flag and the template follow the path.
+ * Runs SHOW DEVICES. Devices are in the order of their series, as if each path ended with a dot. The aligned
+ * flag and the template follow the path.
  */
 export function listDevices(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
   const { schema } = context.reader;
@@ -54,8 +52,7 @@ export function listDevices(context: ReplicaContext, limit: number | undefined):
     (device) => (schema.factsOf(device)?.isAligned === true ? "true" : undefined),
     (device) => schema.factsOf(device)?.template,
   ];
-  const asked = context.fragment.hasProperties === true ? fields : fields.slice(0, 1);
-  return listed(context, foundDevices(context, limit), asked, limit);
+  return listed(context, foundDevices(context, limit), fields, limit);
 }
 
 /** Batches are also limited by text length, because tags may take 64 KiB per series. */
@@ -100,7 +97,7 @@ function columnOf(texts: readonly (string | undefined)[]): Column {
 
 /** Runs SHOW CHILD PATHS. */
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
-  const pattern = patternIn(context.fragment, context.fragment.patterns[0] ?? "root");
+  const pattern = new PathPattern(context.fragment.patterns[0] ?? "root");
   const level = pattern.nodes.length;
   const runs = foundRuns(context, [pattern.prefixPath], { level, skipsDevices: true });
   const isParent = (nodes: readonly string[]) => pattern.nodes.every((_, at) => pattern.matchesNode(at, nodes[at]));

@@ -106,9 +106,8 @@ export class DeviceKinds {
 
   /** A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind. */
   #tagGroup(device: string, depth: number): string {
-    const { tagKeys, pathTags } = this.#context.fragment;
-    if (tagKeys === undefined) return "";
-    return pathTags === undefined ? String(depth) : depth + tagGroupOf({ device }, tagKeys);
+    const { tagKeys } = this.#context.fragment;
+    return tagKeys === undefined ? "" : depth + tagGroupOf({ device }, tagKeys);
   }
 
   #candidates(device: string, patterns: readonly SeriesPattern[]): NamedSeries[] {

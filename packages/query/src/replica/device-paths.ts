@@ -1,12 +1,6 @@
 import { findPrefix, isWildcard, PathPattern } from "@ringtide/common";
 import type { SchemaView } from "@ringtide/engine";
-import type { Fragment } from "../model.ts";
 import { comparePaths } from "../series.ts";
-
-/** Parses a pattern with the fragment's rule for quoted names. */
-export function patternIn(fragment: Fragment, text: string): PathPattern {
-  return new PathPattern(text, fragment.ignoresQuotes === true);
-}
 
 /** A series pattern, split into a test of the device and a test of the measurement. */
 export class SeriesPattern {
@@ -76,8 +70,8 @@ export class DevicePaths {
   /** The other patterns, by the shortest path that one of them begins with. */
   readonly #byPrefix = new Map<string, SeriesPattern[]>();
 
-  constructor(fragment: Fragment, texts: readonly string[]) {
-    const patterns = texts.map((text, at) => new SeriesPattern(patternIn(fragment, text), at));
+  constructor(texts: readonly string[]) {
+    const patterns = texts.map((text, at) => new SeriesPattern(new PathPattern(text), at));
     const prefixOf = ({ pattern }: SeriesPattern) =>
       pattern.exactPrefix.slice(0, pattern.nodes.length - 1).join(".") || "root";
     const prefixes = new Set(patterns.filter(({ pattern }) => !namesDevice(pattern)).map(prefixOf));

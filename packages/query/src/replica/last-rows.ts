@@ -188,14 +188,14 @@ export class LastRows {
     const { rows, ids, storedPaths } = points;
     if (rows === 0) return [];
     this.#points = new Points();
-    const { numbersSeries, hasProperties, streamsDevices } = this.#context.fragment;
+    const { numbersSeries, streamsDevices } = this.#context.fragment;
     const byDevice = points.byDevice();
     // The last device may have added any number of rows. Only ordinary rows can be split into several messages.
     if (streamsDevices === true && !numbersSeries && storedPaths.length === 0 && points.sizeBytes <= MAX_BATCH_BYTES)
       return [encodePointsByDevice(byDevice)];
     const columns = [...lastRowsByDevice(byDevice).columns];
     if (numbersSeries) columns.push(columnFromValues(DataType.INT64, ids));
-    if (hasProperties === true) columns.push(sparseTexts(storedPaths, rows));
+    columns.push(sparseTexts(storedPaths, rows));
     return encodeRows(0, { rows, times: undefined, columns });
   }
 }

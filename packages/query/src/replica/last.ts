@@ -200,14 +200,14 @@ function nameColumns(series: readonly ResolvedSeries[], { numbersSeries }: Fragm
 }
 
 /**
- * The columns are path, value and type as TEXT, and the time as INT64. On request, the series numbers follow, and the
- * real paths of series that were selected by alias.
+ * The columns are path, value and type as TEXT, and the time as INT64. On request, the series numbers follow. The last
+ * column has the real paths of series that were selected by alias.
  */
 function rowsOf({ series, points }: Found, fragment: Fragment): Iterable<Uint8Array> {
   const [paths, types, ...numbers] = nameColumns(series, fragment);
   const values = series.map(({ type }, row) => valueText(type, (points[row] as Point).value));
   const times = points.map(({ time }) => time);
   const columns = [paths, textColumn(values), types as Column, columnFromValues(DataType.INT64, times), ...numbers];
-  if (fragment.hasProperties === true) columns.push(textColumn(series.map(({ storedPath }) => storedPath)));
+  columns.push(textColumn(series.map(({ storedPath }) => storedPath)));
   return encodeRows(0, { rows: points.length, times: undefined, columns });
 }

@@ -112,7 +112,7 @@ async function filledValue(
   if (before === undefined || time === MAX_TIME) return undefined;
   const after = await finder.nearest(series, { from: time + 1n, to: boundOf(time, rule.after, 1n) }, false);
   if (after === undefined) return undefined;
-  return rule.method === "untilLast" ? before.value : interpolate(series.type, rule.method, [before, after], time);
+  return rule.method === "untilLast" ? before.value : interpolate(series.type, [before, after], time);
 }
 
 function boundOf(time: bigint, distance: bigint | undefined, sign: bigint): bigint {

@@ -11,7 +11,6 @@ import { leafSeries } from "../plan/range.ts";
 import { columnBytes, isSkipped, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-schema.ts";
-import { patternIn } from "./device-paths.ts";
 import { tagGroupOf } from "./series-tags.ts";
 
 /** What reads of points need. A task in a worker thread has this too. */
@@ -71,7 +70,7 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
   const { fragment, reader, budget, pacer } = context;
   const found: Matched[] = [];
   const isWildcard = at < fragment.patterns.length && hasWildcard(new PathPattern(text).nodes.at(-1) ?? "");
-  for (const series of matching(patternIn(fragment, text), reader)) {
+  for (const series of matching(new PathPattern(text), reader)) {
     if (pacer.isDue) await pacer.pace();
     if (isWildcard && !isForWildcards(series, fragment)) continue;
     const resolved = resolvedAs(series, [at], fragment);
@@ -113,17 +112,15 @@ async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: rea
 }
 
 export function resolvedAs(series: NamedSeries, patterns: number[], fragment: Fragment): Matched {
-  const { numbersSeries, tagKeys, pathTags } = fragment;
-  const { id, device, measurement, storedPath, tags } = series;
+  const { numbersSeries, tagKeys } = fragment;
+  const { id, device, measurement, storedPath } = series;
   const resolved = { path: `${device}.${measurement}`, device, measurement, type: seriesTypeOf(series), patterns };
   if (!numbersSeries && storedPath === undefined && tagKeys === undefined) return resolved;
-  // A coordinator that does not know tags in paths must get the same tags from all replicas.
-  const tagged = pathTags === undefined ? { device: "root", tags } : series;
   return {
     ...resolved,
     ...(numbersSeries && { number: id }),
     ...(storedPath !== undefined && { storedPath }),
-    ...(tagKeys !== undefined && { tags: tagGroupOf(tagged, tagKeys) }),
+    ...(tagKeys !== undefined && { tags: tagGroupOf(series, tagKeys) }),
   };
 }
 

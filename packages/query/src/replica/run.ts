@@ -189,7 +189,8 @@ function messagesOf(context: ReplicaContext): AsyncGenerator<ReadMessage> {
 }
 
 function withAliases(context: ReplicaContext): ReplicaContext {
-  const { fragment, reader } = context;
-  const count = fragment.hasProperties === true && reader.schema.hasAliases;
-  return count ? { ...context, reader: { ...reader, schema: new AliasSchema(reader.schema) } } : context;
+  const { reader } = context;
+  return reader.schema.hasAliases
+    ? { ...context, reader: { ...reader, schema: new AliasSchema(reader.schema) } }
+    : context;
 }

@@ -1,10 +1,9 @@
-import type { PathPattern } from "@ringtide/common";
+import { PathPattern } from "@ringtide/common";
 import { matchAliases, type Series, type TagFilter } from "@ringtide/engine";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { ACTIVITY_BYTES, Activity } from "./activity.ts";
 import { withOthers } from "./alias-schema.ts";
-import { patternIn } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { termsFilter, wordFilter } from "./search-terms.ts";
 import { type Run, type RunFilter, seriesRuns, type Walk } from "./series-runs.ts";
@@ -80,7 +79,7 @@ export async function* foundRuns(
 
 function runsBelow(context: ReplicaContext, text: string, walk: Walk): Omit<Search<Run, never>, "select"> {
   const { search } = context.fragment;
-  const pattern = patternIn(context.fragment, text);
+  const pattern = new PathPattern(text);
   const candidates =
     search?.kind === "tag"
       ? taggedRuns(context, pattern, search)
@@ -93,8 +92,7 @@ function* taggedRuns(context: ReplicaContext, pattern: PathPattern, filter: TagF
   const { schema } = context.reader;
   const { key, value, isPart } = filter;
   const named = schema.matchTag(pattern, { prefix: true }, filter);
-  const hasAliases = context.fragment.hasProperties === true && schema.hasAliases;
-  for (const series of hasAliases ? withOthers(named, matchAliases(schema, pattern)) : named) {
+  for (const series of schema.hasAliases ? withOthers(named, matchAliases(schema, pattern)) : named) {
     const own = series.tags?.get(key);
     yield (isPart ? own?.includes(value) === true : own === value) ? [series] : [];
   }
@@ -119,7 +117,7 @@ export async function* foundDevices(context: ReplicaContext, wanted?: number): A
   const { schema } = context.reader;
   const fits = (device: string) => search === undefined || deviceFits(context, device, search);
   for (const text of patterns) {
-    const candidates = schema.matchDevices(patternIn(context.fragment, text));
+    const candidates = schema.matchDevices(new PathPattern(text));
     if (needsPoint !== true) {
       yield* found(context, { candidates, fits, select: (devices) => devices }, wanted);
       continue;

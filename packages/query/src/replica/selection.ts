@@ -59,13 +59,11 @@ export function selectionKey({ reader, fragment }: ReplicaContext): string {
     reader.group,
     fragment.patterns,
     fragment.filterPatterns,
-    fragment.ignoresQuotes,
     fragment.visible,
     choiceKey(fragment),
     filtersEachDevice(fragment),
     Array.from(neededMeasurements(fragment)),
     fragment.numbersSeries,
-    fragment.hasProperties,
     fragment.tagKeys,
     fragment.byDevice,
     fragment.maxMemoryBytes,
@@ -248,7 +246,7 @@ class DeviceWalk {
   constructor(context: ReplicaContext, { after, among, kindsByKey, maxKinds }: WalkOptions) {
     this.kinds = new DeviceKinds(context, kindsByKey);
     this.#context = context;
-    this.#paths = new DevicePaths(context.fragment, context.fragment.patterns);
+    this.#paths = new DevicePaths(context.fragment.patterns);
     this.#after = after;
     this.#maxKinds = maxKinds;
     const all = among === undefined ? chosenAtOnce(context, this.#paths) : undefined;

@@ -77,7 +77,7 @@ class SeriesList {
 
   /** Adds the matches in the devices that already have a series in the list. */
   async addOfListedDevices(patterns: readonly string[], first: number): Promise<void> {
-    const paths = new DevicePaths(this.#context.fragment, patterns);
+    const paths = new DevicePaths(patterns);
     const kinds = new DeviceKinds(this.#context);
     for (const device of new Set(Array.from(this.#byPath.values(), (series) => series.device))) {
       const kind = kinds.of(device, paths.patternsOf(device));

@@ -84,7 +84,7 @@ function* candidatesOf({ reader }: ReplicaContext, pattern: PathPattern, walk: W
 }
 
 /** Keeps the series that the pattern matches by their path, by an ancestor, or by their alias. */
-function patternFilter({ fragment, reader: { schema } }: ReplicaContext, pattern: PathPattern): RunFilter {
+function patternFilter({ reader: { schema } }: ReplicaContext, pattern: PathPattern): RunFilter {
   const own = new SeriesPattern(pattern, 0);
   const { measurement } = own;
   const allFromLength = pattern.takesAllBelow ? pattern.exactPrefix.join(".").length : Number.POSITIVE_INFINITY;
@@ -94,8 +94,7 @@ function patternFilter({ fragment, reader: { schema } }: ReplicaContext, pattern
     if (!pattern.hasFixedDepth && pattern.matchesPrefixOf(nodes)) return run;
     if (!own.matchesDevice(nodes)) return NONE;
     if (measurement === undefined) return run.filter((series) => own.matchesMeasurement(series.measurement));
-    const aliased = fragment.hasProperties === true ? schema.findByAlias(device, measurement) : undefined;
-    const series = schema.find(device, measurement) ?? aliased;
+    const series = schema.find(device, measurement) ?? schema.findByAlias(device, measurement);
     return series === undefined ? NONE : [series];
   };
 }

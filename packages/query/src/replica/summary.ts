@@ -64,7 +64,7 @@ async function listingOf(context: ReplicaContext, pattern: string, summary: Summ
   if (indexed !== undefined) return indexed;
   const listing = create();
   let steps = 0;
-  for await (const { devices, partly } of chosenDevices(context, new DevicePaths(fragment, [pattern]))) {
+  for await (const { devices, partly } of chosenDevices(context, new DevicePaths([pattern]))) {
     const chosen = Iterator.from(devices).map((device) => {
       const all = reader.schema.ofDevice(device);
       const ids = partly?.get(device);

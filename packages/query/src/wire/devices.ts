@@ -7,7 +7,7 @@ import { readList, writeList } from "./lists.ts";
 import { MAX_BATCH_BYTES, MESSAGE_VERSION, readRowsMessage, rowsMessage } from "./rows.ts";
 
 /*
- * The message with the rows of several devices (cluster version 4). It names each device once. Its *parts* hold the rows
+ * The message with the rows of several devices. It names each device once. Its *parts* hold the rows
  * of all devices with the same columns, and its *runs* say in which order to take them.
  */
 

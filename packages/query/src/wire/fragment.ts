@@ -15,7 +15,7 @@ import { readPredicate, writePredicate } from "./predicate.ts";
 
 type Condition = Pick<Fragment, "filterPatterns" | "predicate">;
 
-/** Converts a group's steps to the wire form that all releases understand: a condition and one operation. */
+/** Converts a group's steps to their wire form: a condition and one operation. */
 export function operationFor(
   { source, replicaSteps, steps }: RowsPlan,
   group: GroupNumber,
@@ -49,22 +49,22 @@ function operationOf(last: ReplicaStep | undefined, filter: "here" | "mark" | "l
   }
 }
 
-/** The base fragment version, which all releases understand. The flags below are added to it. */
+/** The base fragment version. The flags below are added to it. */
 const PLAIN = 2;
-/** Ask the replica to identify its columns and to number its series. They add no fields. */
+/** Set for every `aggregate` operation. Replicas of 0.6.0 name its columns only with this flag. */
 const NAMES_COLUMNS = 1;
+/** Asks the replica to number its series. */
 const NUMBERS_SERIES = 2;
-/** A list of visible paths follows the base fields. Requires cluster version 3. */
+/** A list of visible paths follows the base fields. */
 const HIDES_SERIES = 4;
-/** Asks the replica to count blocks. Requires cluster version 3. */
+/** Asks the replica to count blocks. */
 const COUNTS_BLOCKS = 8;
-/** The `AskedProperties` follow. Requires cluster version 3. */
+/** The `AskedProperties` follow. Always set. */
 const HAS_PROPERTIES = 16;
-/** `TakesPoints` follows all other fields. Requires cluster version 3. */
+/** `TakesPoints` follows all other fields. */
 const TAKES_POINTS = 32;
-/** Asks for the rows of many devices per message. Supported from cluster version 4. */
+/** Asks for the rows of many devices per message. */
 const STREAMS_DEVICES = 64;
-/** `listTags` and the kinds after it require cluster version 4, and those from `countTypes` on version 5. */
 const KINDS = [
   "raw",
   "aggregate",
@@ -85,11 +85,12 @@ const KINDS = [
 ] as const;
 const SUMMARIES = ["names", "tag values", "series", "columns"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
-/** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
-const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
+/** Code 1 is no longer used. */
+const METHOD_CODES: Readonly<Record<FillRule["method"], number>> = { previous: 0, linear: 2, untilLast: 3 };
+const METHODS = Object.keys(METHOD_CODES) as readonly FillRule["method"][];
 
 const BY_DEVICE = 1;
-/** Requires cluster version 6. */
+/** Always set. Without it, replicas of 0.6.0 do not match `"d 1"` with `d*`. */
 const IGNORES_QUOTES = 2;
 
 export function encodeFragment(fragment: Fragment): Uint8Array {
@@ -97,10 +98,10 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   const { visible, takesPoints } = fragment;
   out.u8(
     PLAIN +
-      (fragment.namesColumns ? NAMES_COLUMNS : 0) +
+      (fragment.operation.kind === "aggregate" ? NAMES_COLUMNS : 0) +
       (fragment.numbersSeries ? NUMBERS_SERIES : 0) +
       (visible === undefined ? 0 : HIDES_SERIES) +
-      (fragment.hasProperties === true ? HAS_PROPERTIES : 0) +
+      HAS_PROPERTIES +
       (takesPoints === undefined ? 0 : TAKES_POINTS) +
       (fragment.streamsDevices === true ? STREAMS_DEVICES : 0) +
       (fragment.countsBlocks ? COUNTS_BLOCKS : 0),
@@ -110,22 +111,31 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   out.i64(fragment.range.from).i64(fragment.range.to);
   writeOptional(out, fragment.predicate, (predicate) => writePredicate(out, predicate));
   out
-    .u8((fragment.byDevice ? BY_DEVICE : 0) + (fragment.ignoresQuotes === true ? IGNORES_QUOTES : 0))
+    .u8((fragment.byDevice ? BY_DEVICE : 0) + IGNORES_QUOTES)
     .u8(fragment.descending ? 1 : 0)
     .u8(fragment.compact ?? 0);
   out.u53(fragment.maxMemoryBytes);
   writeList(out, fragment.expired, ({ path, from }) => out.text(path).i64(from));
   writeOperation(out, fragment.operation);
   if (visible !== undefined) writeList(out, visible, (path) => out.text(path));
-  if (fragment.hasProperties === true) writeProperties(out, fragment);
+  writeProperties(out, fragment);
   if (takesPoints !== undefined)
     writeOptional(out.u32(takesPoints.roomBytes), takesPoints.digest, (digest) => out.i64(digest));
   return out.view();
 }
 
-function readSelectionFlags(input: ByteReader): Pick<Fragment, "byDevice" | "ignoresQuotes"> {
+function readByDevice(input: ByteReader): boolean {
   const flags = input.u8();
-  return { byDevice: (flags & BY_DEVICE) !== 0, ignoresQuotes: (flags & IGNORES_QUOTES) !== 0 };
+  if ((flags & IGNORES_QUOTES) === 0) throw tooOld();
+  return (flags & BY_DEVICE) !== 0;
+}
+
+/** A node of 0.6.0 sends such a fragment only until it has learned that the cluster has reached version 6. */
+function tooOld(): RingtideError {
+  return new RingtideError(
+    "FORMAT_UNKNOWN",
+    "query fragment is of a cluster version before 6: run the query again, or through another node",
+  );
 }
 
 function encoderIn(input: ByteReader): EncoderVersion | undefined {
@@ -152,15 +162,15 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
       `query fragment has version ${version}; this node supports ${PLAIN} to ${newest}`,
     );
   }
+  if (((version - PLAIN) & HAS_PROPERTIES) === 0) throw tooOld();
   const fragment: Fragment = {
     patterns: readList(input, 4, () => input.text()),
     filterPatterns: readList(input, 4, () => input.text()),
     range: { from: input.i64(), to: input.i64() },
     predicate: readOptional(input, () => readPredicate(input)),
-    ...readSelectionFlags(input),
+    byDevice: readByDevice(input),
     descending: input.u8() === 1,
     compact: encoderIn(input),
-    namesColumns: ((version - PLAIN) & NAMES_COLUMNS) !== 0,
     numbersSeries: ((version - PLAIN) & NUMBERS_SERIES) !== 0,
     countsBlocks: ((version - PLAIN) & COUNTS_BLOCKS) !== 0,
     maxMemoryBytes: input.u53(),
@@ -168,7 +178,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     operation: readOperation(input),
     visible: ((version - PLAIN) & HIDES_SERIES) === 0 ? undefined : readList(input, 4, () => input.text()),
     ...(((version - PLAIN) & STREAMS_DEVICES) !== 0 && { streamsDevices: true }),
-    ...(((version - PLAIN) & HAS_PROPERTIES) !== 0 && readProperties(input)),
+    ...readProperties(input),
     ...(((version - PLAIN) & TAKES_POINTS) !== 0 && {
       takesPoints: { roomBytes: input.u32(), digest: readOptional(input, () => input.i64()) },
     }),
@@ -181,7 +191,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
   return fragment;
 }
 
-/** Marks the number as a bit set of levels 0 to 30. Requires cluster version 3. */
+/** Marks the number as a bit set of levels 0 to 30. */
 const SEVERAL_LEVELS = 0x80000000;
 
 function writeLevels(out: ByteWriter, levels: readonly number[]): void {
@@ -218,7 +228,7 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       out.i64(operation.time);
       writeList(out, operation.rules, (rule) => {
         writeOptional(out, rule.type, (type) => out.u8(type));
-        writeChoice(out, METHODS, rule.method);
+        out.u8(METHOD_CODES[rule.method]);
         writeOptional(out, rule.before, (ticks) => out.i64(ticks));
         writeOptional(out, rule.after, (ticks) => out.i64(ticks));
       });
@@ -310,10 +320,15 @@ function readOperation(input: ByteReader): Operation {
   }
 }
 
+function readMethod(input: ByteReader): FillRule["method"] {
+  const code = input.u8();
+  return METHODS.find((method) => METHOD_CODES[method] === code) ?? input.fail(`code ${code} is not a FILL method`);
+}
+
 function readRule(input: ByteReader): FillRule {
   return {
     type: readOptional(input, () => seriesTypeFrom(input.u8())),
-    method: choiceFrom(input, METHODS),
+    method: readMethod(input),
     before: readOptional(input, () => input.i64()),
     after: readOptional(input, () => input.i64()),
   };
@@ -383,27 +398,24 @@ function readWindows(input: ByteReader): WindowSpec {
   return { kind, firsts, lasts, labels };
 }
 
-/** `terms` requires cluster version 4. */
 const SEARCH_KINDS = ["tag", "path", "type", "template", "terms"] as const satisfies readonly SchemaSearch["kind"][];
 
 const NEEDS_POINT = 1;
-/** `PathTags` follows the other properties. Requires cluster version 4. */
+/** `PathTags` follows the other properties. */
 const HAS_PATH_TAGS = 2;
-/** `Resumed` follows `PathTags`. Requires cluster version 4. */
+/** `Resumed` follows `PathTags`. */
 const IS_RESUMED = 4;
-/** `HeldAggregation` and `onlyLastBefore` follow `Resumed`. They require cluster version 5. */
+/** `HeldAggregation` and `onlyLastBefore` follow `Resumed`. */
 const HAS_HELD = 8;
 const LOOKS_BACK = 16;
-/** Requires cluster version 6. */
 const REPORTS_FINDINGS = 32;
-/** `RawMeters` and `maxSeries` come last. They require cluster version 6. */
+/** `RawMeters` and `maxSeries` come last. */
 const HAS_METERS = 64;
 const LIMITS_SERIES = 128;
 
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
 const HAS_TYPES = 2;
-/** These require cluster version 5. */
 const HAS_SKIPPED = 4;
 const HAS_COMPANIONS = 8;
 const HAS_ROW_MARKER = 16;
@@ -453,7 +465,6 @@ function readProperties(input: ByteReader): Properties {
   const flags = input.u8();
   const tagKeys = readList(input, 4, () => input.text());
   return {
-    hasProperties: true,
     ...(search && { search }),
     ...((flags & NEEDS_POINT) !== 0 && { needsPoint: true }),
     ...((flags & REPORTS_FINDINGS) !== 0 && { reportsFindings: true }),

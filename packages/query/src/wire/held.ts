@@ -4,7 +4,6 @@ import type { ClockSpec, HeldAggregation, RawMeters } from "../held-model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readExpression, writeExpression } from "./predicate.ts";
 
-/** The last two require cluster version 6. */
 const HOLDINGS = ["value", "step", "meter", "defect"] as const;
 
 export function writeHeld(out: ByteWriter, { now, hasIntervals, cuts, clocks, where, inputs }: HeldAggregation): void {

@@ -50,7 +50,7 @@ const SERIES = 1;
 const COUNTS = 6;
 /** All last points of a group, with their names unless the coordinator has them cached. */
 const POINTS = 7;
-/** Rows of a large SELECT LAST as `LastByDevice` (cluster version 4). */
+/** Rows of a large SELECT LAST as `LastByDevice`. */
 const POINTS_BY_DEVICE = 10;
 /** Sent only if the fragment has `reportsFindings`. */
 const FINDINGS = 11;

@@ -4,7 +4,6 @@ import { isTime } from "../expressions/operands.ts";
 import type { Predicate } from "../model.ts";
 import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
 
-/** `expression` requires cluster version 3. */
 const PREDICATE_KINDS = ["and", "or", "time", "timeIn", "value", "valueIn", "expression"] as const;
 const QUANTIFIERS = ["every", "some"] as const;
 

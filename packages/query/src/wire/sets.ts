@@ -6,7 +6,7 @@ import { readBatch, writeBatch } from "./batch.ts";
 import { readList, writeList } from "./lists.ts";
 import { MESSAGE_VERSION } from "./rows.ts";
 
-/* The message of ALIGN BY TAGS. It requires the feature `tagSets`. */
+/* The message of ALIGN BY TAGS. */
 
 export const SETS = 9;
 

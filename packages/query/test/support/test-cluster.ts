@@ -71,7 +71,6 @@ export class TestCluster implements QueryCluster {
   readonly readers: Map<GroupNumber, EngineReader>;
   readonly #storageGroups: readonly string[];
   maxMemoryBytes = 64 << 20;
-  clusterVersion?: number;
   /** Replicas only send rows. */
   computesHere = false;
   maxFleetColumns: number | undefined;
@@ -82,6 +81,7 @@ export class TestCluster implements QueryCluster {
   givesHints = false;
   takesPoints = false;
   mixesDevices = false;
+  listsDevices = false;
   visible: readonly string[] | undefined;
   threads: ScanThreads | undefined;
   /** Number of messages that the groups have sent. */
@@ -164,6 +164,7 @@ export class TestCluster implements QueryCluster {
       lastNames: this.lastNames,
       takesPoints: this.takesPoints,
       mixesDevices: this.mixesDevices,
+      listsDevices: this.listsDevices,
       computesHere: this.computesHere,
       maxFleetColumns: this.maxFleetColumns,
     });

@@ -9,8 +9,6 @@ export interface TextCase {
   readonly line: number;
   readonly sql: string;
   readonly dialect: DialectName;
-  /** The first cluster version with this result. */
-  readonly since: number;
   readonly memoryBytes: number | undefined;
   /** If set, the case runs only in the variants with these names. */
   readonly only: readonly string[] | undefined;
@@ -23,7 +21,7 @@ export interface CaseFile {
   readonly cases: readonly TextCase[];
 }
 
-const OPTION = /^(dialect|since|memory|only) (.*)/;
+const OPTION = /^(dialect|memory|only) (.*)/;
 const EXPECTATION = /^(?:\||error|note|types|sent) /;
 
 /** Repeats a text for each number of its range `{1..9}`. */
@@ -69,7 +67,6 @@ function parseCase(line: number, [sql = "", ...lines]: readonly string[]): TextC
     line,
     sql,
     dialect: dialect as DialectName,
-    since: Number(options.get("since") ?? 1),
     memoryBytes: options.has("memory") ? Number(options.get("memory")) : undefined,
     only: options.get("only")?.split(", "),
     expected: lines.filter((text) => EXPECTATION.test(text)).flatMap(expand),

@@ -101,7 +101,7 @@ class StepGrid implements RowGrid {
     if (dividesIntoSteps(statement.every) && !dividesIntoSteps(statement.startBefore))
       this.#origin = schedule.firstStart;
     const first = { ...groupBy, start: ticks(this.#origin), end: ticks(this.#origin + 1n) };
-    this.#steps = windowsOf(first, { ...options, now: 0n, calendarDays: true }).steps;
+    this.#steps = windowsOf(first, { ...options, now: 0n }).steps;
     this.#longest = 2n * roughTicks(groupBy.interval, options.precision);
   }
 

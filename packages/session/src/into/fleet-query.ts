@@ -46,7 +46,6 @@ export async function isFleet(
   const keepsTypes =
     select.items.every(({ expression }) => hasFixedType(expression)) || types.values().every(({ size }) => size === 1);
   const isSuitable = select.alignByDevice || (!keepsOrder && keepsTypes && types.size <= MAX_SHARED_MEASUREMENTS);
-  if (count === undefined) return isSuitable;
   // With ALIGN BY DEVICE, each device also has targets for the measurements that it lacks.
   const sparseBytes = select.alignByDevice ? types.size * TARGET_BYTES : 0;
   return count * (isSuitable ? MAX_LISTED_BYTES + sparseBytes : MIN_LISTED_BYTES) > maxMemoryBytes;

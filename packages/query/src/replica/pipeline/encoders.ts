@@ -59,7 +59,7 @@ export class RowsEncoder implements Encoder {
   }
 
   *encode({ devices, rows, parts }: ResultBatch): Generator<Uint8Array> {
-    const { compact, namesColumns } = this.#fragment;
+    const { compact } = this.#fragment;
     const reader = new PartReader(parts);
     for (const [run, device] of devices.entries()) {
       const { layout, aggregates } = this.#columnsOf(device);
@@ -68,7 +68,7 @@ export class RowsEncoder implements Encoder {
       this.#rowsToSkip -= skipped;
       if (skipped === all.rows) continue;
       const batch = sliceBatch(all, skipped, all.rows);
-      const isNamed = namesColumns && aggregates.length > 0 && device !== this.#lastDevice;
+      const isNamed = aggregates.length > 0 && device !== this.#lastDevice;
       this.#lastDevice = device;
       yield* encodeRows(device, this.#marksRows ? marked(batch) : batch, compact, isNamed ? aggregates : undefined);
     }

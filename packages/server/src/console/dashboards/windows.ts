@@ -65,7 +65,7 @@ function wholeClockWindows(clock: GroupByClock, start: bigint, end: bigint, opti
 }
 
 function wholeRangeWindows(groupBy: GroupByTime, start: bigint, end: bigint, options: WindowOptions): WholeWindows {
-  const { spec, steps, label } = windowsOf(groupBy, { ...options, calendarDays: true });
+  const { spec, steps, label } = windowsOf(groupBy, options);
   const count = spec.kind === "regular" ? spec.count : spec.firsts.length;
   /** Separates the time of a window's row from that of the previous one, even if the range clips the window. */
   const boundary = (window: number): bigint =>
