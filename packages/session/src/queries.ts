@@ -1,4 +1,4 @@
-import { type Consistency, requireFeature, type VisiblePart } from "@ringtide/cluster";
+import type { Consistency, VisiblePart } from "@ringtide/cluster";
 import {
   type ByteCache,
   type Clock,
@@ -7,7 +7,6 @@ import {
   hasCode,
   msText,
   RingtideError,
-  supports,
   type Timer,
 } from "@ringtide/common";
 import {
@@ -19,7 +18,6 @@ import {
   type QueryResult,
   type QueryStatement,
 } from "@ringtide/query";
-import { type NewerPart, newerFunctionOf } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
@@ -241,24 +239,6 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
   readonly askVisible: WorkingQuery["askLeaders"];
 }
 
-/** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
-export function newerPartOf(statement: QueryStatement): NewerPart | undefined {
-  if (statement.kind === "explain") return newerPartOf(statement.select);
-  if (statement.kind === "summary" && statement.of === "columns") return ["SHOW MEASUREMENT COLUMNS", "tables"];
-  if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
-  if (statement.kind === "explainDeletion") return ["EXPLAIN DELETE", "deletions"];
-  if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
-  const newerFunction = statement.kind === "select" ? newerFunctionOf(statement) : undefined;
-  if (newerFunction !== undefined && newerFunction[1] !== "tagSets") return newerFunction;
-  if ("alignByTags" in statement) return ["ALIGN BY TAGS", "tagSets"];
-  if ("groupByClock" in statement) return ["GROUP BY time()", "tagSets"];
-  if (newerFunction !== undefined) return newerFunction;
-  if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
-  if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
-  if ("where" in statement && statement.where?.kind === "terms") return ["CONTAINS ALL", "searchTerms"];
-  return "where" in statement ? ["WHERE in SHOW and COUNT", "seriesProperties"] : undefined;
-}
-
 /** Executes the statements that return rows. */
 export class Queries {
   readonly #options: SessionServiceOptions;
@@ -382,9 +362,6 @@ export class Queries {
     };
     try {
       place = this.#gate.tryEnter(session) ?? (await this.#waitForSlot(asked, time, abort.signal));
-      const [what, feature] = newerPartOf(statement) ?? [];
-      if (feature !== undefined && !supports(this.#options.cluster.metaState, feature))
-        await requireFeature(this.#options.cluster, feature, `${what} can be used`);
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {
         await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);

@@ -1,3 +1,4 @@
+import { assert, saltOf } from "@ringtide/common";
 import { EPOCH_MS } from "@ringtide/testkit";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
@@ -162,8 +163,8 @@ describe("INTO with targets by position, and none for a quoted name", () => {
     expect(await valuesOf("SELECT * FROM root.barns.d")).toEqual(["1"]);
   });
 
-  it("keeps the sources of a continuous query from before the upgrade", async () => {
-    const old = await backingUp({ nodes: 1, flags: { hold_upgrade_at: "0.5.0" } });
+  it("keeps the sources of a continuous query that 0.5.0 stored", async () => {
+    const old = await backingUp({ nodes: 1 });
     const writeAndRun = async (fans: Readonly<Record<string, number>>): Promise<void> => {
       const now = Math.floor(EPOCH_MS + old.cluster.world.nowMs);
       for (const [fan, rpm] of Object.entries(fans))
@@ -182,19 +183,16 @@ describe("INTO with targets by position, and none for a quoted name", () => {
       [`sum(rpm) INTO root.q5.d(a) ${FROM} GROUP BY time(2s), LEVEL = 1`, "6"],
       [`max(rpm) INTO root.q6.::(a) ${FROM} GROUP BY time(2s)`, "2 1 3"],
     ];
-    for (const [n, [body]] of queries.entries()) await old.sql(`CREATE CQ q${n} BEGIN SELECT ${body} END`);
-    await writeAndRun(FANS);
-    expect(await old.rows("SELECT max(*) FROM root.q5.*, root.q6.*")).toEqual(["4 1 3"]);
-    await old.sql('CREATE DATABASE root."Site 2"');
-    expect(await old.rows("SHOW DATABASES root.Site*")).toEqual([]);
-    for (const sql of ["EXPLAIN DROP DATABASE root.Site*", "DROP DATABASE root.Site*"])
-      expect(await refusal(old.sql(sql))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
-
-    const node = old.cluster.node(0);
-    node.kill();
-    Object.assign(node.config, { holdUpgradeAt: "none" });
-    await old.cluster.form();
-    await old.cluster.run(15_000);
+    const front = old.cluster.node(0).node?.cluster;
+    assert(front !== undefined, "the node runs");
+    const salt = saltOf(front.metaState.access.credentialOf("root") ?? "");
+    for (const [n, [body]] of queries.entries()) {
+      const sql = `CREATE CQ q${n} BEGIN SELECT ${body} END`;
+      const created = String(front.time.nowTicks());
+      // That release did not set `ignoresQuotes`.
+      const order = { name: `q${n}`, sql, dialect: "ringtide", zone: "UTC", user: "root", created };
+      await old.during(front.coordinator.writeMeta(undefined, { kind: "createContinuousQuery", order, salt }));
+    }
     await writeAndRun(FANS);
     for (const [n, [body, values]] of queries.entries())
       expect.soft(await old.rows(`SELECT max(*) FROM root.q${n}.*`), body).toEqual([values]);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { complete, newerFunctionOf, OWN_SYNTAX, parse, type SelectStatement } from "../src/index.ts";
+import { complete, OWN_SYNTAX, parse } from "../src/index.ts";
 
 const OPTIONS = { precision: "ms", zone: "Z" } as const;
 
@@ -37,9 +37,9 @@ it.each([
   ["time, avg(s)", "GROUP BY time(1h)"],
   ["device, avg(s)", "GROUP BY device"],
   ["DISTINCT s", ""],
-])("SELECT %s … %s needs new nodes and Ringtide's dialect", (items, clauses) => {
+])("SELECT %s … %s needs Ringtide's dialect", (items, clauses) => {
   const sql = `SELECT ${items} FROM root.a.d ${clauses}`;
-  expect(newerFunctionOf(parse(sql, OPTIONS) as SelectStatement)?.[1]).toBe("heldValues");
+  expect(parse(sql, OPTIONS).kind).toBe("select");
   expect(() => parse(sql, { ...OPTIONS, syntax: { ...OWN_SYNTAX, groupsByValues: false } })).toThrow("line 1");
 });
 

@@ -304,12 +304,3 @@ it("UNDO reports the device tags that do not fit a series", async () => {
   await run(`ALTER DEVICE root.full.d UPSERT TAGS(line='${text}')`);
   expect((await execute(undo)).notes).toContain("root.full.d.a does not get the tags and attributes of its device");
 });
-
-it("is refused until all nodes are upgraded", async () => {
-  const mixed = new SimCluster({ seed: 1 });
-  mixed.node(2).release = "0.3.0";
-  await mixed.form();
-  const { session } = await mixed.runFor(mixed.connect(), 60_000);
-  for (const sql of ["DELETE FROM root.a WHERE TAGS(k) = 'a'", "EXPLAIN DELETE FROM root.a"])
-    await expect(mixed.runFor(session.execute(sql), 60_000)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-});

@@ -1,6 +1,6 @@
 /* InfluxDB's users and grants, in terms of Ringtide's users and privileges. */
 
-import { ROOT_USER, requireFeature } from "@ringtide/cluster";
+import { ROOT_USER } from "@ringtide/cluster";
 import {
   checkAccessName,
   checkPassword,
@@ -115,7 +115,6 @@ export async function changeGrant(
   const scope = database === undefined ? "root" : databaseScope(database);
   const held = access.grantsTo("user", user).find(({ path }) => path === scope)?.privileges ?? [];
   if (database !== undefined) {
-    await requireFeature(cluster, "databaseGrants", "privileges on a database can be changed in InfluxQL");
     // A grant outlives its database, and must remain revocable.
     if (cluster.metaState.policies.find(database) === undefined && (kind === "grant" || held.length === 0))
       throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `database not found: ${database}`);

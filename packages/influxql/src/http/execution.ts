@@ -1,5 +1,4 @@
-import { requireFeature } from "@ringtide/cluster";
-import { asRingtideError, hasCode, Pacer, type RingtideError, supports } from "@ringtide/common";
+import { asRingtideError, hasCode, Pacer, type RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import type { Caller, EndpointHost, Session } from "@ringtide/session";
 import type { Statement } from "../ast.ts";
@@ -98,14 +97,7 @@ export class Execution {
   /** Returns the warnings of the statement. */
   async *#run(statement: Statement): AsyncGenerator<Uint8Array, readonly string[]> {
     const { host, caller, asked, signal } = this.#parts;
-    const { sessions, cluster } = caller.node;
-    if (
-      !supports(cluster.metaState, "tagSets") &&
-      (statement.kind === "select" || (statement.kind === "show" && statement.what !== "databases"))
-    ) {
-      const name = statement.kind === "select" ? "SELECT" : `SHOW ${statement.what.toUpperCase()}`;
-      await requireFeature(cluster, "tagSets", `${name} in InfluxQL can be used`);
-    }
+    const { sessions } = caller.node;
     const handler = handlerOf(statement);
     // With an outdated integer type, INTO would store rounded values.
     if (statement.kind === "selectInto") this.#parts.names.clear();

@@ -1,4 +1,3 @@
-import { requireFeature } from "@ringtide/cluster";
 import {
   AUTOGEN,
   databasePath,
@@ -8,7 +7,6 @@ import {
   type PolicyDatabase,
   policyState,
   splitBucket,
-  supports,
 } from "@ringtide/common";
 import type { CreateDatabase } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -62,7 +60,6 @@ class DatabaseCreation {
     if (!this.#isBasic) {
       requireValidName(this.#name);
       requireValidName(this.#policy);
-      await requireFeature(cluster, "retentionPolicies", "CREATE DATABASE takes DURATION and REPLICATION");
     }
     if (splitBucket(this.#name).database !== this.#name) return this.#createStorageGroup();
     await withDatabase(this.#name, this.#context, (database) => this.#attempt(database));
@@ -92,8 +89,7 @@ class DatabaseCreation {
 
   /** True if the statement may choose the default policy. It must not hide what was written to the current one. */
   #mayDeclare(database: PolicyDatabase | undefined): boolean {
-    const { metaState } = this.#context.caller.node.cluster;
-    if (!supports(metaState, "retentionPolicies") || policyState(database) === "declared") return false;
+    if (policyState(database) === "declared") return false;
     if (this.#isBasic && !this.#may("SET_STORAGE_GROUP") && !this.#mayCreateAsWriter) return false;
     const current = database?.policies.find(({ name }) => name === database.defaultPolicy);
     if (current === undefined || current.storageGroups.length === 0) return true;
@@ -110,11 +106,7 @@ class DatabaseCreation {
     if (existing !== undefined) await requireNoLoss(existing, values, CONFLICT, this.#context);
     const keptTtlMs = existing === undefined ? this.#context.caller.node.cluster.expiry.defaultTtlMs : existing.ttlMs;
     // After the same statement, programs of release 0.4.0 expect their points at the path of the database.
-    const isAliased =
-      database === undefined &&
-      this.#isBasic &&
-      this.#policy !== AUTOGEN &&
-      supports(this.#context.caller.node.cluster.metaState, "policyDefaults");
+    const isAliased = database === undefined && this.#isBasic && this.#policy !== AUTOGEN;
     const change = {
       ...values,
       path: existing?.paths[0] ?? this.#path,

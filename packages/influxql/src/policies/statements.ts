@@ -1,6 +1,5 @@
 /* CREATE, ALTER and DROP RETENTION POLICY. */
 
-import { requireFeature } from "@ringtide/cluster";
 import { AUTOGEN, databasePath, hasCode, type PolicyDatabase, policyState, RingtideError } from "@ringtide/common";
 import type { StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -83,7 +82,6 @@ async function requireAllowed(
   { caller: { principal, node }, text }: StatementContext,
 ): Promise<void> {
   await node.sessions.require(principal, [{ privilege, path: databasePath(database, name) }], text);
-  await requireFeature(node.cluster, "retentionPolicies", "retention policies can be changed");
 }
 
 async function setPolicy(

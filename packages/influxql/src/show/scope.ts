@@ -1,4 +1,4 @@
-import { RingtideError, supports } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import type { Expression as Sql } from "@ringtide/sql";
 import type { Expression, KeyChoice, MeasurementSource, Show } from "../ast.ts";
 import type { Context, StatementContext } from "../context.ts";
@@ -38,8 +38,7 @@ export class Scope {
   }
 
   static async of(show: Show, context: StatementContext): Promise<Scope> {
-    // Replicas of earlier releases ignore the range, so until the upgrade has finished, all do.
-    const range = supports(context.caller.node.cluster.metaState, "influxqlReads") ? rangeOf(show, context) : undefined;
+    const range = rangeOf(show, context);
     const fallback = show.database || context.database;
     const byPolicy = Map.groupBy(show.sources, ({ database, policy }) => JSON.stringify([database, policy]));
     // As in InfluxDB, every name of FROM is looked up in the policies of all sources.

@@ -4,7 +4,6 @@ import {
   type NodeStatus,
   pausesOfEpisode,
   type ReceiversStatus,
-  requireFeature,
   type StoredRule,
 } from "@ringtide/cluster";
 import {
@@ -20,14 +19,13 @@ import {
   saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
+import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "../access/needs.ts";
 import { isOwner, StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import { newerPartOf } from "../queries.ts";
 import type { AlertMessage, Delivery } from "../receivers.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
@@ -95,20 +93,10 @@ export class Alerts {
     const { name, receiver, labels } = statement;
     const { sql } = request;
     requireLength(sql, "alert");
-    await requireFeature(cluster, "alerts", "alerts can be created");
-    if (receiver === undefined) await requireFeature(cluster, "alertManagement", "an alert can omit NOTIFY");
     const former = statement.orReplace ? await this.#findReplaced(session, name, sql) : undefined;
     const rule = new Rule(statement, sql);
-    // Every node parses the stored text, and any of them may run it.
-    const [what, feature] = newerPartOf(rule.selectAt(0n, rule.columns)) ?? [];
-    if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
-    if (statement.forTicks !== undefined || statement.tagCondition !== undefined || rule.timeTests.length > 0)
-      await requireFeature(cluster, "alertConditions", "an alert can use FOR, WHERE or a condition on now()");
-    const ofLocf = newerLocfAggregateOf(statement);
-    if (ofLocf !== undefined) await requireFeature(cluster, "heldGaps", `an alert can use ${ofLocf} of locf`);
     const resolvesQuotedNames =
       statement.ambiguity?.hasBackquotedTexts !== true && needsQuotedNames(sql, { precision, zone });
-    if (resolvesQuotedNames) await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const statuses = await cluster.clusterStatus();
@@ -145,9 +133,7 @@ export class Alerts {
   }
 
   async #findReplaced(session: Session, name: string, sql: string): Promise<StoredRule | undefined> {
-    const { cluster } = this.#options;
-    await requireFeature(cluster, "alertManagement", "alerts can be replaced");
-    await cluster.coordinator.catchUpMetaForWrite();
+    await this.#options.cluster.coordinator.catchUpMetaForWrite();
     return this.#access.find(name) && (await this.#access.requireManage(session, name, sql));
   }
 
@@ -157,7 +143,6 @@ export class Alerts {
     statement: StatementOf<"pauseAlert" | "resumeAlert">,
     request: StatementRequest,
   ): Promise<AlertOutcome> {
-    await requireFeature(this.#options.cluster, "alertManagement", "alerts can be paused");
     const stored = await this.#access.requireManage(session, statement.name, request.sql);
     if (stored === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${statement.name}`);
     const pauses = new Pauses(this.#options, this.#parts);
@@ -192,7 +177,6 @@ export class Alerts {
 
   async drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
     const { cluster } = this.#options;
-    await requireFeature(cluster, "alerts", "alerts can be dropped");
     await requireAgreedMs(this.#options);
     const at = String(cluster.time.nowTicks());
     return this.#access.drop(session, id, { kind: "dropAlert", name, at }, sql);

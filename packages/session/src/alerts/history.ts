@@ -6,7 +6,6 @@ import {
   mergeEvicted,
   type RuleHistory,
   recordOf,
-  requireFeature,
   type StoredRule,
 } from "@ringtide/cluster";
 import { counted, listed, Pacer } from "@ringtide/common";
@@ -36,7 +35,6 @@ export async function showHistory(
   session: Session,
   statement: StatementOf<"showAlertHistory">,
 ): Promise<ResultSet> {
-  await requireFeature(cluster, "alertHistory", "the history of alerts is recorded");
   const { alertHistory, alertRules } = cluster.metaState;
   const histories = [...(alertHistory?.rules ?? []), ...alertRules.map(currentEpisodes)].filter(
     ({ order }) => statement.name === undefined || order.name === statement.name,

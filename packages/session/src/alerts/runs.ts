@@ -7,7 +7,7 @@ import {
   MAX_RULE_INSTANCES,
   type StoredAlert,
 } from "@ringtide/cluster";
-import { asRingtideError, RingtideError, supports, ticksOf } from "@ringtide/common";
+import { asRingtideError, RingtideError, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { type Assignment, isLasting, type RunOutcome } from "../continuous/assignment.ts";
@@ -190,7 +190,7 @@ export class RuleRuns implements Job {
     const pending = new Set(alert.pending?.map(({ key }) => key).filter((key) => !isOwnInstance(key)));
     const creator = creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide });
     const blindSpots = this.#blindSpotChecks(rule, alert);
-    await blindSpots?.check({ ...creator, at: due });
+    await blindSpots.check({ ...creator, at: due });
     // The points of the oldest windows may have expired during the check, which would look like silence.
     const at = this.#skipOldRuns(rule, due, this.schedule.upTo(now));
     const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
@@ -202,7 +202,7 @@ export class RuleRuns implements Job {
       maxFired: MAX_RULE_INSTANCES - keys.size - pending.size,
       ignoresSilence,
     });
-    const verdicts = (await blindSpots?.withLateWindows(run, keys, onTime)) ?? onTime;
+    const verdicts = await blindSpots.withLateWindows(run, keys, onTime);
     // Deliveries may have freed space meanwhile.
     const current = metaState.alertOf(assignment.query) ?? alert;
     const budget = new InstanceBudget(current, assignment.query.order.user, metaState.alertRules);
@@ -217,8 +217,8 @@ export class RuleRuns implements Job {
       assignment.notBeforeMs = this.#options.clock.monotonicMs() + LOOK_EVERY_MS;
       return;
     }
-    blindSpots?.committed(changes.fired);
-    blindSpots?.addSparse(afterFor.expired, at);
+    blindSpots.committed(changes.fired);
+    blindSpots.addSparse(afterFor.expired, at);
     this.#ranAt = now;
     this.#failedRuns = 0;
     assignment.done(at, this.schedule, {
@@ -227,9 +227,8 @@ export class RuleRuns implements Job {
     });
   }
 
-  #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks | undefined {
+  #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks {
     const { metaState } = this.#options.cluster;
-    if (!supports(metaState, "alertBlindSpots")) return undefined;
     const watched: WatchedRule = {
       rule,
       schedule: this.schedule,

@@ -5,7 +5,7 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
 } from "@ringtide/cluster";
-import { counted, FIRST_RESERVED_SESSION, type RingtideError, supports } from "@ringtide/common";
+import { counted, FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { RunTimes } from "./schedule.ts";
@@ -171,11 +171,7 @@ export class Assignment {
     const { place, attempt } = this.query;
     this.#progress = progress;
     this.#readBorders();
-    const { progressNotes, metaState } = this.#cluster;
-    // Older nodes would drop these fields, and their meta state would then differ from that of newer nodes.
-    const { firstDoubtful: _firstDoubtful, sourceTtlMs: _sourceTtlMs, finalBefore: _finalBefore, ...older } = progress;
-    const stored = supports(metaState, "continuousHistory") ? progress : older;
-    progressNotes.add({ place, attempt, serial: ++this.#serial, progress: stored });
+    this.#cluster.progressNotes.add({ place, attempt, serial: ++this.#serial, progress });
   }
 
   #readBorders(): void {

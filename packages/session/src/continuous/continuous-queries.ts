@@ -3,7 +3,6 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_SQL_LENGTH,
   type NodeStatus,
-  requireFeature,
   requireWritable,
 } from "@ringtide/cluster";
 import {
@@ -16,19 +15,16 @@ import {
   type PathPattern,
   type RequestId,
   RingtideError,
-  requireKnownNames,
   saltOf,
-  supports,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
+import { fixedTargets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
 import { StoredQueryAccess } from "../access/stored-queries.ts";
 import { PatternIndex } from "../into/pattern-index.ts";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import { newerPartOf } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
@@ -44,8 +40,6 @@ import { tryQuery } from "./trial.ts";
 import { lossByTtl, ttlNotesOf } from "./ttl-notes.ts";
 import { notesOnWindows } from "./window-notes.ts";
 
-/** The longest text that a node of 0.4.0 accepts. */
-const RELEASE_4_SQL_LENGTH = 8192;
 /** One TTL may affect hundreds of queries. */
 const MAX_TTL_NOTES = 5;
 /** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
@@ -84,15 +78,13 @@ export class ContinuousQueries {
     const { cluster } = this.#options;
     const { sql } = request;
     requireLength(sql);
-    await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
     const hasWholeNames = ambiguity?.hint !== undefined;
-    await this.#requireKnownText(sql, hasWholeNames);
     const nowMs = await requireAgreedMs(this.#options);
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const resolvesQuotedNames =
       ambiguity?.hasBackquotedTexts !== true && this.#parts.definitions.needsQuotedNames(sql, zone, dialect);
-    const ignoresQuotes = sql.includes("*") && supports(cluster.metaState, "quotedNames");
+    const ignoresQuotes = sql.includes("*");
     const order = {
       name,
       sql,
@@ -108,17 +100,6 @@ export class ContinuousQueries {
     if (definition instanceof RingtideError) throw definition;
     assert(definition.translated === undefined, "a query without a database is SQL");
     const { schedule, statement } = definition;
-    // Every node parses the stored text, and any of them may run it.
-    const [what, feature] = newerPartOf(statement.body.select) ?? [];
-    if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
-    if (hasKeyedTargets(statement.body.select) && !hasPlainSets(statement.body.select))
-      await requireFeature(cluster, "keyedTargets", "continuous queries can store such groups and subqueries");
-    if (this.#parts.definitions.needsLocalTime(order, dialect))
-      await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
-    if (resolvesQuotedNames)
-      await requireFeature(cluster, "quotedNames", "continuous queries can use quoted names in this way");
-    const paths = () => textsOf([...definition.reads, ...definition.writes]);
-    requireKnownNames(cluster.metaState.clusterVersion, paths);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
@@ -156,7 +137,6 @@ export class ContinuousQueries {
     const { name, sql } = asked;
     requireLength(sql);
     requireWritable(cluster.metaState);
-    await requireFeature(cluster, "influxContinuousQueries", "continuous queries can be created in InfluxQL");
     await requireAgreedMs(this.#options);
     const created = String(cluster.time.nowTicks());
     const order = { ...asked, dialect: "influxql", zone: "UTC", user: principal.name, created };
@@ -181,15 +161,6 @@ export class ContinuousQueries {
     }
     const loss = lossByTtl(definition, chains, cluster);
     return loss === undefined ? [] : [`continuous query ${name} ${loss}`];
-  }
-
-  /** Throws UNSUPPORTED while some node would reject the stored text, or read other names in it. */
-  async #requireKnownText(sql: string, hasWholeNames: boolean): Promise<void> {
-    const { cluster } = this.#options;
-    if (hasWholeNames)
-      await requireFeature(cluster, "wholeNames", "such names need no backquotes in continuous queries");
-    if (sql.length > RELEASE_4_SQL_LENGTH)
-      await requireFeature(cluster, "longPaths", `a continuous query can exceed ${RELEASE_4_SQL_LENGTH} characters`);
   }
 
   #notesOnChains(session: Session, { reads, writes }: Definition, name: string): readonly string[] {
@@ -244,9 +215,7 @@ export class ContinuousQueries {
     ];
   }
 
-  async drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
-    const { cluster } = this.#options;
-    await requireFeature(cluster, "continuousQueries", "continuous queries can be dropped");
+  drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
     return this.access.drop(session, id, { kind: "dropContinuousQuery", name }, sql);
   }
 

@@ -1,11 +1,10 @@
 import type { ContinuousDefinition } from "@ringtide/cluster";
-import { asRingtideError, assert, RingtideError, splitPath } from "@ringtide/common";
+import { asRingtideError, assert, type RingtideError, splitPath } from "@ringtide/common";
 import type { Duration } from "@ringtide/sql";
 import {
   type CreateContinuousQueryStatement,
   needsQuotedNames,
   type ParseOptions,
-  parse,
   parseStored,
   resultWindowsOf,
 } from "@ringtide/sql";
@@ -69,17 +68,6 @@ export class Definitions {
       this.#known.set(order, definition);
     }
     return definition;
-  }
-
-  /** True if a valid query has syntax that needs the feature `localTime`. Constants leave no trace of it in the tree. */
-  needsLocalTime({ sql, zone }: ContinuousDefinition, { syntax }: Dialect): boolean {
-    try {
-      parse(sql, { ...this.#options, zone, syntax: { ...syntax, hasLocalTime: false } });
-      return false;
-    } catch (error) {
-      if (error instanceof RingtideError) return true;
-      throw error;
-    }
   }
 
   needsQuotedNames(sql: string, zone: string, { syntax }: Dialect): boolean {

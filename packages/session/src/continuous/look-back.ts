@@ -1,4 +1,4 @@
-import { Pacer, supports } from "@ringtide/common";
+import { Pacer } from "@ringtide/common";
 import { earlier, later, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import {
   callOf,
@@ -276,8 +276,8 @@ export class LookBack {
   }
 
   async #findsFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
-    const { definition, options } = this.#parts;
-    if (select.alignByDevice || !supports(options.cluster.metaState, "streamedDevices")) return false;
+    const { definition } = this.#parts;
+    if (select.alignByDevice) return false;
     return runsByDevice(definition.statement.body.select, definition.dialect.answers) && (await isFleet(query, select));
   }
 }

@@ -1,4 +1,4 @@
-import { hasCode, listed, supports, TICKS_PER_MS } from "@ringtide/common";
+import { hasCode, listed, TICKS_PER_MS } from "@ringtide/common";
 import { type AnswerStyle, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
@@ -90,7 +90,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
         `the first rows from ${since} on were computed without an earlier value, which is too far back to read in one query`,
     ].filter((warning) => warning !== false);
     return {
-      ...(supports(options.cluster.metaState, "continuousOutput") && { output }),
+      output,
       ...(omission !== undefined && { omission }),
       isIncomplete: last !== undefined && newFrom < rows.end && keptBefore > newFrom,
       ...(keptBefore > rows.start && { keptBefore }),
@@ -126,8 +126,7 @@ export async function actAsCreator(
   const request = { ...unlimited, timeoutMs };
   const { principal } = session;
   await guard.requireFor(session, needsToCopy(statement.body), request.sql);
-  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
-    .select;
+  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers).statement.select;
   // These reads need only the times of values, so one device's large integer must not fail them for all devices.
   const answers: AnswerStyle = { ...dialect.answers, mixedNumbers: "rounded" };
   const ask: Ask = (given, read) => {
@@ -195,11 +194,11 @@ function reportingExcluded(body: SelectIntoStatement): SelectIntoStatement {
 export function omissionOf(
   { skippedSources, skippedTargets }: Pick<IntoOutcome, "skippedSources" | "skippedTargets">,
   border: bigint,
-  { cluster, precision }: SessionServiceOptions,
+  { precision }: SessionServiceOptions,
   expectsOtherTypes: boolean,
 ): RunOutcome["omission"] {
   const text = [...skippedSources, ...skippedTargets].join("; ");
-  if (text === "" || !supports(cluster.metaState, "skippedSeries")) return undefined;
+  if (text === "") return undefined;
   if (skippedTargets.length > 0) return { text, until: String(border + REPORTED_MS * TICKS_PER_MS[precision]) };
   return { text, until: String(border), ...(expectsOtherTypes && { isRemark: true }) };
 }

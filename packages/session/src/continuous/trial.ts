@@ -1,4 +1,4 @@
-import { asRingtideError, hasWildcard, supports } from "@ringtide/common";
+import { asRingtideError, hasWildcard } from "@ringtide/common";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -81,9 +81,8 @@ async function hintsOf(
   const { schedule, grid } = definition;
   const start = grid.floor(schedule.rangeOf(schedule.upTo(schedule.first - 1n)).start);
   const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
-  const select = keepingMissing(skippingOtherTypes(body, answers, cluster.metaState).statement.select);
-  const mayBeFleet =
-    !select.alignByDevice && runsByDevice(select, answers) && supports(cluster.metaState, "streamedDevices");
+  const select = keepingMissing(skippingOtherTypes(body, answers).statement.select);
+  const mayBeFleet = !select.alignByDevice && runsByDevice(select, answers);
   const watch = guard.watch(session.principal, select);
   const hints: string[] = [];
   try {

@@ -1,5 +1,3 @@
-import { CALLED, entryOf } from "@ringtide/sql";
-
 export const FUNCTIONS_0_12: ReadonlySet<string> = new Set([
   ...["count", "sum", "avg", "extreme", "min_value", "max_value", "first_value", "last_value", "min_time", "max_time"],
   ...["abs", "sign", "ceil", "floor", "round", "exp", "ln", "log10", "sqrt"],
@@ -14,5 +12,23 @@ export const FUNCTIONS_0_13: ReadonlySet<string> = new Set([
   ...["zero_count", "non_zero_count", "zero_duration", "non_zero_duration"],
 ]);
 
-/** IoTDB 1 has none of the newer functions built in. */
-export const FUNCTIONS_1: ReadonlySet<string> = new Set(CALLED.filter((name) => entryOf(name).since === undefined));
+export const FUNCTIONS_1: ReadonlySet<string> = new Set([
+  ...FUNCTIONS_0_13,
+  ...["stddev", "stddev_pop", "stddev_samp", "variance", "var_pop", "var_samp"],
+  ...["time_duration", "mode", "count_if", "count_time", "max_by", "min_by"],
+  ...[
+    "length",
+    "locate",
+    "startswith",
+    "endswith",
+    "concat",
+    "substring",
+    "replace",
+    "upper",
+    "lower",
+    "trim",
+    "strcmp",
+  ],
+  ...["diff", "change_points", "m4", "equal_size_bucket_random_sample", "equal_size_bucket_agg_sample"],
+  ...["equal_size_bucket_m4_sample", "equal_size_bucket_outlier_sample"],
+]);

@@ -11,7 +11,6 @@ import {
   requireExactCopy,
   splitPath,
   splitSeries,
-  supports,
 } from "@ringtide/common";
 import { type AnswerStyle, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
@@ -206,7 +205,7 @@ export class SelectInto {
   ): Promise<IntoOutcome> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
-    const { statement, notes } = skippingOtherTypes(written, session.dialect.answers, cluster.metaState);
+    const { statement, notes } = skippingOtherTypes(written, session.dialect.answers);
     const { select } = statement;
     // A continuous query and InfluxQL report what they skip or round, and write the rest.
     const isExact = !how.isContinuous && statement.asLines === undefined;
@@ -236,12 +235,10 @@ export class SelectInto {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
       const open: WorkingQuery["open"] = (read, forms, within) =>
         query.open(read, { answers, ...forms, ...hints }, within);
-      const item = supports(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
+      const item = fleetItemOf(statement, answers);
       const writeList = async (): Promise<IntoOutcome> => {
         const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
-        const rows = supports(cluster.metaState, "hiddenSeries")
-          ? await openForListedTargets(statement, session.dialect, new Pacer(clock), read)
-          : await read();
+        const rows = await openForListedTargets(statement, session.dialect, new Pacer(clock), read);
         return await this.#writeListed(runOf(query, rows));
       };
       if (item === undefined) return await writeList();
@@ -450,7 +447,7 @@ export class SelectInto {
       skipped,
       encoderVersion: metaState.encoderVersion,
       // A buffered result takes less memory as encoded blocks.
-      usesRowBatches: !output.isRead && supports(metaState, "rowBatches"),
+      usesRowBatches: !output.isRead,
     };
     return blocksOf(output.partitions, output, style, pacer);
   }

@@ -1,5 +1,5 @@
 import { type ClusterApi, widenTargets } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, maxPathLengthOf, pathTooLongError, RingtideError, supports } from "@ringtide/common";
+import { type BrokenRule, hasCode, MAX_PATH_LENGTH, pathTooLongError, RingtideError } from "@ringtide/common";
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import {
@@ -82,10 +82,9 @@ export class TargetChecks {
    */
   async fit(all: readonly Target[]): Promise<readonly string[]> {
     const { session, skipped } = this.#run;
-    // During an upgrade, one longer path would fail the lookup of all targets.
-    const maxLength = maxPathLengthOf(this.#cluster.metaState);
+    // One longer path would fail the lookup of all targets.
     for (const target of all)
-      if (target.path.length > maxLength) skipped.add(target, pathTooLongError(target.path, maxLength));
+      if (target.path.length > MAX_PATH_LENGTH) skipped.add(target, pathTooLongError(target.path));
     const targets = all.filter((target) => !skipped.has(target));
     const newTypes = this.#newTypesOf(targets);
     const existing = await this.#findExisting(targets, newTypes);
@@ -198,7 +197,7 @@ export class TargetChecks {
 
   async #searchMeasurements(targets: readonly Target[]): Promise<void> {
     const { statement, session, query } = this.#run;
-    if (this.#searches === MAX_SEARCHES || !supports(this.#cluster.metaState, "streamedDevices")) return;
+    if (this.#searches === MAX_SEARCHES) return;
     const names = new Set(targets.map(({ measurement }) => measurement)).difference(this.#variants);
     if (names.size === 0) return;
     const devices = new Set(pathsOf(statement, session.dialect).writes.map((nodes) => nodes.slice(0, -1).join(".")));

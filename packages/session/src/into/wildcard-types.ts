@@ -1,4 +1,4 @@
-import { hasWildcard, supports } from "@ringtide/common";
+import { hasWildcard } from "@ringtide/common";
 import type { AnswerStyle } from "@ringtide/query";
 import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoStatement } from "@ringtide/sql";
 
@@ -10,14 +10,13 @@ import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoS
 export function skippingOtherTypes(
   statement: SelectIntoStatement,
   { ranksAnyType }: AnswerStyle,
-  cluster: { readonly clusterVersion?: number },
 ): { readonly statement: SelectIntoStatement; readonly notes: readonly string[] } {
   const { select, into } = statement;
   const unchanged = { statement, notes: [] };
   const copiesNames = into.form === "devices" && into.devices.every(({ measurements }) => measurements[0] === SAME);
   const [item, second] = select.items;
   if (!copiesNames || second !== undefined || (select.having ?? select.subquery) !== undefined) return unchanged;
-  if (item?.expression.kind !== "call" || ranksAnyType || !supports(cluster, "wildcardTypes")) return unchanged;
+  if (item?.expression.kind !== "call" || ranksAnyType) return unchanged;
   const { function: name, typed, inputs } = item.expression;
   const [input, other] = inputs;
   const accepted = entryOf(name).takes[0];

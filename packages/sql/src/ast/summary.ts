@@ -15,7 +15,7 @@ export interface Summary<Condition> {
   /** The tags of `tag values`. */
   readonly keys?: readonly string[];
   readonly tagCondition?: Condition | undefined;
-  /** Lists only the series with a point between these ticks, inclusive. Requires the feature `influxqlReads`. */
+  /** Lists only the series with a point between these ticks, inclusive. */
   readonly range?: { readonly from: bigint; readonly to: bigint } | undefined;
   /** The number of values of each tag or series of each measurement; for `columns`, of measurements of each policy. */
   readonly limit?: number | undefined;

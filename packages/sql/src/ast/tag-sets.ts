@@ -53,7 +53,7 @@ export interface RowPick {
 /** A key that stands for the tag `device`. Without that tag, a device of the tree has its path as the value. */
 export const DEVICE_TAG = "\0device";
 
-/** A key whose value is always the path of the device. Requires the feature `heldValues`. */
+/** A key whose value is always the path of the device. */
 export const PATH_TAG = "\0path";
 
 /** The names of the key columns that come from a device's path. */

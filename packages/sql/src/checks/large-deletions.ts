@@ -61,7 +61,7 @@ async function explainedSize(sql: string, query: Query): Promise<Size> {
   return { devices, series, details: ` (${counted(devices, "device")}, ${counted(points, "point")}).${sentences}` };
 }
 
-/** For a cluster of an earlier release, which has no EXPLAIN DELETE, and for points that take too long to count. */
+/** For points that take too long to count. */
 async function listedSize(paths: readonly string[], query: Query): Promise<Size> {
   let series = 0;
   const devices = new Set<string>();

@@ -2,14 +2,15 @@
 
 import type { Call, Expression, SelectItem } from "../ast/ast.ts";
 import { callsIn, seriesIn } from "../ast/expressions.ts";
-import { entryOf, isAggregate, OF_ROWS } from "../catalogue/functions.ts";
+import { isAggregate, OF_ROWS } from "../catalogue/functions.ts";
+import { TIME_FUNCTIONS } from "../catalogue/times.ts";
 import { refuse } from "../grammar/tokens.ts";
 
 /** Returns the first date or time function of an expression that needs only its own row. */
 export function timeCallIn(expression: Expression): Call | undefined {
   const calls = callsIn(expression);
   const isOfRow = calls.every((call) => OF_ROWS.includes(call.function));
-  return isOfRow ? calls.find((call) => entryOf(call.function).since === "localTime") : undefined;
+  return isOfRow ? calls.find((call) => Object.hasOwn(TIME_FUNCTIONS, call.function)) : undefined;
 }
 
 /** Returns the date or time function of the first item that has one, but no series. */

@@ -130,7 +130,7 @@ const ALL: readonly Mutation[] = [
   {
     name: "sparse-sender-unnoticed",
     file: RUNS,
-    pattern: "blindSpots?.addSparse(afterFor.expired, at);",
+    pattern: "blindSpots.addSparse(afterFor.expired, at);",
     replacement: "",
     what: "a device that sends too rarely to complete FOR is not reported",
   },
