@@ -42,11 +42,10 @@ export {
   resultTypeOf,
   type TypedInput,
 } from "./catalogue/result-types.ts";
-export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
+export { RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
 export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
 export { isKnownSetting } from "./checks/definitions.ts";
 export { notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
-export { type NewerPart, newerFunctionOf } from "./checks/functions-newer.ts";
 export {
   hasKeyedTargets,
   hasPlainSets,

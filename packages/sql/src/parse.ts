@@ -56,7 +56,7 @@ export function parseStored(sql: string, options: ParseOptions, hasWholeNames: b
   return parse(sql, hasWholeNames ? options : { ...options, reading: "short" });
 }
 
-/** True if nodes before cluster version 6 would reject a valid statement for its quoted names, or read them differently. */
+/** True if a valid statement depends on `Syntax.resolvesQuotedNames`, which must then be stored with its text. */
 export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
   if (!/["`]/.test(sql)) return false;
   const treeWith = (resolvesQuotedNames: boolean): string => {

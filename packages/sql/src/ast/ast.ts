@@ -253,8 +253,6 @@ export interface SelectStatement {
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
-  /** Names a form in the statement that nodes before cluster version 5 cannot parse. */
-  readonly newerSyntax?: string;
   readonly groupByRows?: GroupByRows;
   readonly groupByClock?: GroupByClock;
   /** The keys of GROUP BY TAGS. Requires aggregates of series. */

@@ -170,7 +170,6 @@ export const AGGREGATE_FUNCTIONS = {
   median: {
     kind: "aggregate",
     number: 22,
-    since: "tagSets",
     takes: [NUMBERS],
     result: "DOUBLE",
     about: "middle value, or the mean of the two middle values",
@@ -179,7 +178,6 @@ export const AGGREGATE_FUNCTIONS = {
   percentile: {
     kind: "aggregate",
     number: 23,
-    since: "tagSets",
     takes: [NUMBERS],
     parameters: { percent: { kind: "number", least: 0, most: 100 } },
     positional: "percent",
@@ -190,7 +188,6 @@ export const AGGREGATE_FUNCTIONS = {
   count_distinct: {
     kind: "aggregate",
     number: 24,
-    since: "tagSets",
     takes: [ANYTHING],
     result: "INT64",
     about: "number of distinct values",
@@ -199,7 +196,6 @@ export const AGGREGATE_FUNCTIONS = {
   integral: {
     kind: "aggregate",
     number: 25,
-    since: "tagSets",
     takes: [NUMBERS],
     parameters: { unit: { ...UNIT, default: "1s" } },
     positional: "unit",
@@ -210,7 +206,6 @@ export const AGGREGATE_FUNCTIONS = {
   spread: {
     kind: "aggregate",
     number: 26,
-    since: "tagSets",
     takes: [NUMBERS],
     result: "DOUBLE",
     about: "maximum minus minimum",
@@ -219,7 +214,6 @@ export const AGGREGATE_FUNCTIONS = {
   time_of_min: {
     kind: "aggregate",
     number: 27,
-    since: "tagSets",
     takes: [NUMBERS],
     result: "INT64",
     about: "time of the earliest point with the minimum value",
@@ -228,7 +222,6 @@ export const AGGREGATE_FUNCTIONS = {
   time_of_max: {
     kind: "aggregate",
     number: 28,
-    since: "tagSets",
     takes: [NUMBERS],
     result: "INT64",
     about: "time of the earliest point with the maximum value",
@@ -237,7 +230,6 @@ export const AGGREGATE_FUNCTIONS = {
   corr: {
     kind: "aggregate",
     number: 34,
-    since: "fleetComparisons",
     takes: [NUMBERS, NUMBERS],
     result: "DOUBLE",
     about: "Pearson correlation of the rows with both values; null unless both vary",

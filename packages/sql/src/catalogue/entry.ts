@@ -1,4 +1,3 @@
-import type { Feature } from "@ringtide/common";
 import type { TypeName, TypeSet } from "./data-types.ts";
 
 /** A named parameter of a function: `top_k(s, 'k'='2')`. Its value is always written as a string. */
@@ -14,8 +13,6 @@ export interface ParameterEntry {
   readonly repeats?: true;
   /** The value is a number of ticks, which may be fractional. As a positional argument, it may be a duration. */
   readonly isDuration?: true;
-  /** Nodes without this feature do not know the parameter. */
-  readonly since?: Feature;
 }
 
 /** The unit of time of a rate or an area. The minimum is a nanosecond at the coarsest precision. */
@@ -43,8 +40,6 @@ export interface FunctionEntry {
   readonly parameters?: Readonly<Record<string, ParameterEntry>>;
   /** The parameter that may also be written as the last argument, without its name: `percentile(s, 95)`. */
   readonly positional?: string;
-  /** Nodes without this feature do not know the function. */
-  readonly since?: Feature;
   /** SQL has no syntax for the function. Front ends use it in the items of ALIGN BY TAGS, which the coordinator computes. */
   readonly isInternal?: true;
   /** `input`: the type of the first input. */

@@ -3,10 +3,9 @@ import type { FunctionEntries } from "./entry.ts";
 
 const maxAge = { kind: "number", isDuration: true, least: 1, default: "none" } as const;
 const rollover = { kind: "number", least: 1, default: "none" } as const;
-const HOLDS = { since: "heldValues", parameters: { maxAge }, positional: "maxAge" } as const;
+const HOLDS = { parameters: { maxAge }, positional: "maxAge" } as const;
 const METER = {
   ...HOLDS,
-  since: "meters",
   takes: [NUMBERS],
   parameters: { maxAge, rollover, maxRate: { kind: "text", default: "none" } },
 } as const;

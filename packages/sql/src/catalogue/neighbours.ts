@@ -1,8 +1,8 @@
 import { ANYTHING, NUMBERS } from "./data-types.ts";
 import { type FunctionEntries, UNIT } from "./entry.ts";
 
-const unit = { ...UNIT, default: "1", since: "tagSets" } as const;
-const ignoreDecreases = { kind: "boolean", default: "false", since: "tagSets" } as const;
+const unit = { ...UNIT, default: "1" } as const;
+const ignoreDecreases = { kind: "boolean", default: "false" } as const;
 
 /** Functions that also use preceding points. They skip rows in which their input is null. */
 export const NEIGHBOUR_FUNCTIONS = {
@@ -71,7 +71,6 @@ export const NEIGHBOUR_FUNCTIONS = {
   moving_average: {
     kind: "neighbours",
     number: 7,
-    since: "tagSets",
     takes: [NUMBERS],
     parameters: { points: { kind: "whole number", least: 1, most: 100_000 } },
     positional: "points",
@@ -83,7 +82,6 @@ export const NEIGHBOUR_FUNCTIONS = {
   cumulative_sum: {
     kind: "neighbours",
     number: 8,
-    since: "tagSets",
     takes: [NUMBERS],
     result: "DOUBLE",
     about: "sum of the values so far",
@@ -92,7 +90,6 @@ export const NEIGHBOUR_FUNCTIONS = {
   lag: {
     kind: "neighbours",
     number: 9,
-    since: "heldValues",
     takes: [ANYTHING],
     parameters: {
       rows: { kind: "whole number", least: 1, most: 100_000, default: "1" },
@@ -130,11 +127,10 @@ export const NEIGHBOUR_FUNCTIONS = {
     result: "DOUBLE",
   },
   /** See `checks/over.ts`. `resultTypeIfKnown` applies the types of its aggregate. */
-  over: { kind: "over", number: 0, since: "fleetComparisons", takes: [ANYTHING], more: true, result: "input" },
+  over: { kind: "over", number: 0, takes: [ANYTHING], more: true, result: "input" },
   time_shift: {
     kind: "shift",
     number: 0,
-    since: "heldValues",
     takes: [ANYTHING],
     result: "input",
     about: "the value that the series or aggregate had a duration earlier",

@@ -2,8 +2,8 @@ import { NUMBERS, WHOLE_NUMBERS } from "./data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
-const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], since: "tagSets" } as const;
-const ofBits = { kind: "row", takes: [WHOLE_NUMBERS, WHOLE_NUMBERS], result: "INT64", since: "influxqlReads" } as const;
+const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS] } as const;
+const ofBits = { kind: "row", takes: [WHOLE_NUMBERS, WHOLE_NUMBERS], result: "INT64" } as const;
 const integerOrDouble: ResultRule = (types, parameters) =>
   parameters.get("operator") === "%" && types.every((type) => WHOLE_NUMBERS.types.includes(type)) ? "INT64" : "DOUBLE";
 
@@ -42,7 +42,7 @@ export const NUMBER_FUNCTIONS = {
     about: "angle of the point (x, y) in radians, with y as the first argument",
     example: "atan2(s, 2)",
   },
-  log2: { ...ofNumber, number: 47, since: "tagSets", about: "base-2 logarithm", example: "log2(s)" },
+  log2: { ...ofNumber, number: 47, about: "base-2 logarithm", example: "log2(s)" },
   bitwise_and: {
     ...ofBits,
     number: 56,

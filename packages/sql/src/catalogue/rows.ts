@@ -74,7 +74,6 @@ export const ROW_FUNCTIONS = {
   coalesce: {
     kind: "row",
     number: 60,
-    since: "fleetComparisons",
     takes: [ANYTHING],
     more: true,
     result: typeOfCoalesce,
@@ -84,7 +83,6 @@ export const ROW_FUNCTIONS = {
   nullif: {
     kind: "row",
     number: 61,
-    since: "heldGaps",
     takes: [ANYTHING, ANYTHING],
     compares: true,
     result: "input",

@@ -3,7 +3,7 @@ import type { FunctionEntries } from "./entry.ts";
 
 const TIMES: TypeSet = { types: ["TIMESTAMP", "INT64"], words: "timestamps" };
 /** The parser always sets `zone`, and adds `precision`, because replicas do not know the session. */
-const IN_ZONE = { kind: "row", since: "localTime", parameters: { zone: { kind: "text", default: "" } } } as const;
+const IN_ZONE = { kind: "row", parameters: { zone: { kind: "text", default: "" } } } as const;
 const FIELD = { ...IN_ZONE, takes: [TIMES], result: "INT32" } as const;
 
 export const TIME_FUNCTIONS = {
@@ -23,7 +23,6 @@ export const TIME_FUNCTIONS = {
   },
   to_timestamp: {
     kind: "row",
-    since: "localTime",
     number: 55,
     takes: [{ ...NUMBERS, types: [...NUMBERS.types, "TIMESTAMP"] }],
     result: "TIMESTAMP",

@@ -7,7 +7,7 @@ import { callOf, callsIn, seriesIn } from "../ast/expressions.ts";
 import { aggregatesLocf, aggregatesLocfOverTime } from "../ast/locf-aggregates.ts";
 import { DEVICE_KEY } from "../ast/tag-sets.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
-import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "../catalogue/functions.ts";
+import { entryOf, isAggregate, OF_ROWS } from "../catalogue/functions.ts";
 import { type Operand, pathOf, placeOf } from "../grammar/operand.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
 import { nameOf } from "./access.ts";
@@ -140,21 +140,6 @@ export function silentMeasurement(condition: Expression): string | undefined {
   const isZero = zero?.kind === "constant" && zero.value.kind === "integer" && zero.value.value === 0n;
   const input = isZero && count?.kind === "call" && count.function === "count" ? count.inputs[0] : undefined;
   return input?.kind === "series" ? input.path.text : undefined;
-}
-
-/** Before the feature `heldGaps`, a node parses only these aggregates of `locf` in an alert. */
-const FIRST_LOCF_AGGREGATES: readonly FunctionName[] = [
-  "min_value",
-  "max_value",
-  "first_value",
-  "last_value",
-  "spread",
-];
-
-/** Returns an aggregate of `locf` that needs the feature `heldGaps` in an alert. */
-export function newerLocfAggregateOf({ when, until }: CreateAlertStatement): FunctionName | undefined {
-  const calls = [when, until ?? when].flatMap(callsIn).filter(aggregatesLocf);
-  return calls.find((call) => !FIRST_LOCF_AGGREGATES.includes(call.function))?.function;
 }
 
 export function checkedCondition(condition: Expression, place: Place): Expression {

@@ -94,7 +94,6 @@ const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
 export interface SelectParts {
   /** The position of DISTINCT. */
   readonly distinct?: Place | undefined;
-  readonly newerSyntax?: string | undefined;
   readonly last: boolean;
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
@@ -108,8 +107,7 @@ export interface SelectParts {
 /** Builds a SELECT statement. Throws if its clauses are incompatible. */
 export function buildSelect(parsed: SelectParts): SelectStatement {
   const written = resolveFullPaths(parsed);
-  const { last, from, where } = written;
-  const { clauses, newerSyntax } = written;
+  const { last, from, where, clauses } = written;
   const clause = <Kind extends Clause["kind"]>(kind: Kind) =>
     clauses.find((each): each is Extract<Clause, { readonly kind: Kind }> => each.kind === kind);
   checkOnce(clauses);
@@ -148,7 +146,6 @@ export function buildSelect(parsed: SelectParts): SelectStatement {
     alignByDevice,
     // Spreading objects is comparatively slow, and most statements have no clauses.
     ...(clauses.length === 0 ? undefined : rareParts(parts, clause, orderBy)),
-    ...(newerSyntax === undefined ? undefined : { newerSyntax }),
     descending: !last && orderBy !== undefined && isDescending(orderBy, alignByDevice),
     limit: clause("limit")?.count,
     offset: clause("offset")?.count ?? 0,

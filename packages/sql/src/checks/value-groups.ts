@@ -17,7 +17,7 @@ type Key = Extract<Clause, { kind: "groupByValue" }>;
 /** Bounds the work of finding the keys in the other clauses. */
 const MAX_KEYS = 64;
 
-/** Leaves every statement of release 0.4.0 as it is, and sets `newerSyntax` for the others. */
+/** Resolves DISTINCT, the keys of GROUP BY, and references to columns by position or alias. */
 export function withGroupKeys(written: SelectParts): SelectParts {
   if (written.distinct !== undefined) return withDistinct(written, written.distinct);
   const { subquery } = written;
@@ -26,10 +26,8 @@ export function withGroupKeys(written: SelectParts): SelectParts {
   const isPlain = !hasKeys && !written.items.some(isAggregated);
   if (isPlain && subquery === undefined) return written;
   const clauses = written.clauses.map((clause) => resolveReferences(clause, written.items));
-  const isSame = clauses.every((clause, at) => clause === written.clauses[at]);
-  const resolved = isSame ? written : { ...written, clauses, newerSyntax: "column positions" };
   const hasTime = isPlain && subquery !== undefined ? hasTimeColumn(subquery) : hasWindows(clauses);
-  return withPartitionKeys(withKeys(withoutBuiltInColumns(resolved, hasTime), "GROUP BY"));
+  return withPartitionKeys(withKeys(withoutBuiltInColumns({ ...written, clauses }, hasTime), "GROUP BY"));
 }
 
 /** True if the rows of a subquery have a time, and no alias takes its name. */
@@ -130,7 +128,7 @@ function withoutBuiltInColumns(parts: SelectParts, hasTime: boolean): SelectPart
       first.place,
       "SELECT needs a series besides time, device and tags: to list devices or tags, use SHOW DEVICES or SHOW TAG VALUES",
     );
-  return { ...parts, items, newerSyntax: "time, device or a tag beside aggregates" };
+  return { ...parts, items };
 }
 
 function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
@@ -189,7 +187,7 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
     const groupBy = { windows: { kind: "episode", isCondition }, decider: groupKey(episode.expression, name) } as const;
     clauses.push({ kind: "groupByRows", groupBy, place: episode.place });
   }
-  return { ...parts, items, clauses, newerSyntax: subject };
+  return { ...parts, items, clauses };
 }
 
 const SUBJECTS: Readonly<Record<KeyClause, string>> = {

@@ -66,14 +66,12 @@ export class SelectRules extends ResultRules {
       this.CONSUME(K.WHERE);
       return this.SUBRULE(this.conditionWithTags);
     });
-    let newerSyntax: string | undefined;
     this.MANY(() =>
       this.OR9([
         {
           ALT: () => {
             const keys = this.SUBRULE(this.groupBy);
             this.ACTION(() => {
-              if (keys.length > 1) newerSyntax = "this list in GROUP BY";
               for (const key of keys) clauses.push(key, ...(key.kind === "groupByTime" ? key.others : []));
             });
           },
@@ -94,7 +92,6 @@ export class SelectRules extends ResultRules {
       const written = {
         last: last !== undefined,
         distinct,
-        newerSyntax,
         items,
         from,
         where,
