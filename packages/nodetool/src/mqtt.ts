@@ -18,7 +18,6 @@ const SETTINGS_HELP = `Settings follow as separate words. Write a nested key wit
   availability     also store NAME_available, which is false for null or unavailable
   overwrite        a value replaces an earlier one with the same time
   events           values with the same time are all stored, a tick apart
-  compat=0.4.0     store what release 0.4.0 stored
   format=FORMAT    json, line, pairs, csv, senml, value or text
   columns=KEY,KEY  the keys for the columns of csv
   ignore           store nothing from these topics

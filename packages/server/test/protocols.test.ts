@@ -139,6 +139,20 @@ describe("doctor", () => {
     expect([...problemsOf(withRule("tags=id")), ...mqttRemarks(withRule("time=ts"))]).toEqual([]);
   });
 
+  it("names each rule with compat=0.4.0, and the command that saves it as it applies", () => {
+    const mqttRules = [
+      { topics: "#", settings: ["compat=0.4.0"] },
+      { topics: "a", settings: ["time=ts"] },
+      { topics: "b", settings: ["compat=0.4.0", "events"] },
+      { topics: "c", settings: ["overwrite", "compat=0.4.0"] },
+      { topics: "d", settings: ["format=value", "compat=0.4.0"] },
+    ];
+    const problems = problemsOf({ ...twoNodes().facts(), mqttRules });
+    expect(problems.map(({ problem, fix }) => [problem, fix?.split(" mqtt-rule ")[1]])).toEqual(
+      ['"#" overwrite', "b events", "c overwrite", "d format=value"].map((rule) => ["mqtt-rule-migrated", rule]),
+    );
+  });
+
   it("only notes a sender that corrects its values", () => {
     const { one, facts } = twoNodes();
     one.adjusted("mqtt", "valueOverwritten", 1, "x", [{ topic: "forecast", count: 1, settings: ["overwrite"] }]);

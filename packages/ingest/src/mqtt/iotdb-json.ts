@@ -7,7 +7,7 @@ import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
 import type { Rule } from "./rule-syntax.ts";
 import type { TextSeries } from "./text-series.ts";
-import { guessedValue, isScalar, type JsonObject, legacyValue, placeholderText, valueOfText } from "./values.ts";
+import { guessedValue, isScalar, type JsonObject, placeholderText, valueOfText } from "./values.ts";
 
 const DEVICE_BYTES = 16 * 1024 * 1024;
 const KEYS: ReadonlySet<string> = new Set(["device", "measurements", "timestamp", "timestamps", "values"]);
@@ -68,7 +68,7 @@ export class IotdbJson {
   }
 
   #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, reading: Reading): void {
-    const { into, state } = reading;
+    const { into } = reading;
     if (!Array.isArray(given) || given.length !== names.length)
       throw misshapen(device, `a row of "values" must be an array with a value for each measurement`);
     const all: readonly unknown[] = given;
@@ -84,7 +84,7 @@ export class IotdbJson {
     if (sent.length === 0) return;
     const kept = sent === all ? names : names.filter((_, i) => isScalar(all[i]));
     // Senders for IoTDB may put any value in quotes.
-    const values = sent.map(state.rule.isLegacy ? legacyValue : guessedValue);
+    const values = sent.map(guessedValue);
     into.addRow(device, this.#layouts.of(kept, values), values, time, sent);
   }
 

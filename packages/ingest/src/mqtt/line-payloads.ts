@@ -81,7 +81,7 @@ export class LinePayloads {
     const reading = this.#reading as Reading;
     const { into, state } = reading;
     const ms = Math.round(Number(time) / this.#ticksPerMs);
-    if (state.rule.isLegacy || isPlausibleNumber(ms, reading, isSeconds)) return time;
+    if (isPlausibleNumber(ms, reading, isSeconds)) return time;
     state.sendsUptime ||= isUptime(ms / 1000);
     const shown = formatTimestamp(BigInt(time), this.#precision, "Z");
     into.adjusted("timeReplaced", 1, `${device}: the timestamp of a line would be ${shown}, which is not plausible`);

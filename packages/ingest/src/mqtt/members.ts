@@ -3,7 +3,7 @@ import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
 import type { TextSeries } from "./text-series.ts";
-import { CLEARED, guessedValue, isScalar, legacyValue, placeholderText, type Scalar, UNAVAILABLE } from "./values.ts";
+import { CLEARED, guessedValue, isScalar, placeholderText, type Scalar, UNAVAILABLE } from "./values.ts";
 
 /** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
 const SHORT_ARRAY = 16;
@@ -28,7 +28,7 @@ export class Members {
   /** The scalars of an object or array are one row, and each nested one is a device below it. */
   add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
     const { into } = reading;
-    const { storesAvailability, keepsEvents, isLegacy } = reading.state.rule;
+    const { storesAvailability, keepsEvents } = reading.state.rule;
     countPath(device, reading);
     const keys = Object.keys(members);
     if (!reading.isInLongArray) countNames(reading, keys.length);
@@ -56,7 +56,7 @@ export class Members {
           if (!isAvailable) continue;
         }
       }
-      if (keepsEvents && !isLegacy && key === ERROR_LIST && (value === null || Array.isArray(value))) {
+      if (keepsEvents && key === ERROR_LIST && (value === null || Array.isArray(value))) {
         const length = value?.length ?? 0;
         this.#clearFrom(`${device}.${ERROR_LIST}`, length, time, reading);
         if (length === 0) continue;
@@ -113,7 +113,7 @@ export class Members {
   }
 
   #addRow(device: string, names: string[], given: Scalar[], time: number | bigint, reading: Reading): void {
-    const values = reading.guessesTypes ? given.map(reading.state.rule.isLegacy ? legacyValue : guessedValue) : given;
+    const values = reading.guessesTypes ? given.map(guessedValue) : given;
     reading.into.addRow(device, this.#layouts.of(names, values), values, time, given);
   }
 
@@ -126,10 +126,6 @@ export class Members {
     }
     if (reading.isInLongArray || !Array.isArray(members) || members.length <= SHORT_ARRAY) {
       this.add(device, members, time, reading, depth);
-      return;
-    }
-    if (reading.state.rule.isLegacy) {
-      skip(`has over ${SHORT_ARRAY} elements, and its rule has compat=0.4.0`);
       return;
     }
     const elements = reading.elements + Math.max(members.length, countValues(members));

@@ -109,7 +109,7 @@ export class Payloads {
   #readText(untrimmed: string, reading: Reading): void {
     const text = untrimmed.trim();
     const { state } = reading;
-    const format = text === "" ? "value" : (state.rule.format ?? formatOf(text, state.rule));
+    const format = text === "" ? "value" : (state.rule.format ?? formatOf(text));
     switch (format) {
       case "json":
         this.#readJson(text, reading);
@@ -279,15 +279,14 @@ export class Payloads {
 }
 
 /** With `value=`, the topic's series holds the values of that key, rather than whole payloads. */
-function takesPayloads({ isLegacy, value }: Rule): boolean {
-  return !isLegacy && value === undefined;
+function takesPayloads({ value }: Rule): boolean {
+  return value === undefined;
 }
 
 /** Broken JSON counts as JSON. Stored as text, it would fix the type of a new series. */
-function formatOf(text: string, { isLegacy }: Rule): Format {
+function formatOf(text: string): Format {
   const first = text[0];
   if (first === "{" || first === '"' || (first === "[" && !LABELED.test(text))) return "json";
-  if (isLegacy && isLineProtocol(text)) return "line";
   if (BEGINS_WITH_PAIR.test(text)) return "pairs";
   return isLineProtocol(text) && !BEGINS_WITH_READING.test(text) ? "line" : "value";
 }

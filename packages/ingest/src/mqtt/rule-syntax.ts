@@ -30,18 +30,20 @@ const EXAMPLES: ReadonlyMap<string, string> = new Map(
     "overwrite",
     "events",
     "availability",
-    "compat=0.4.0",
     "format=json",
     "columns=time,temperature,humidity",
     "ignore",
   ].map((word) => [nameOfSetting(word), word]),
 );
 
+/** Release 0.6.0 stored this setting, and still does in a cluster that is being upgraded. */
+export const REMOVED_SETTING = "compat=0.4.0";
+
 /** The settings that apply to the formats whose keys a rule cannot choose. */
 const ALLOWED: Readonly<Partial<Record<Format, readonly string[]>>> = {
-  line: ["format", "unit", "overwrite", "compat"],
+  line: ["format", "unit", "overwrite"],
   senml: ["format", "skip", "overwrite", "events"],
-  value: ["format", "availability", "compat"],
+  value: ["format", "availability"],
   text: ["format", "availability"],
 };
 
@@ -61,8 +63,6 @@ export interface Rule extends MqttRule {
   readonly overwrites: boolean;
   /** A different value with the same time is a further event, and never a correction. */
   readonly keepsEvents: boolean;
-  /** Payloads are read as release 0.4.0 did. */
-  readonly isLegacy: boolean;
   readonly storesAvailability: boolean;
 }
 
@@ -70,7 +70,19 @@ export function nameOfSetting(word: string): string {
   return word.split("=", 1)[0] as string;
 }
 
-/** Interprets a rule that `checkedRule` has accepted. */
+/**
+ * Returns a stored rule as it applies now: of `REMOVED_SETTING`, only the `overwrite` that it implied remains. The meta
+ * state keeps the stored words, because it must equal that of replicas on 0.6.0.
+ */
+export function migratedRule(rule: MqttRule): MqttRule {
+  if (!rule.settings.includes(REMOVED_SETTING)) return rule;
+  const settings = rule.settings.filter((word) => word !== REMOVED_SETTING);
+  // With format=value, rows have no time of their own.
+  const needsOverwrite = !["overwrite", "events", "format=value"].some((word) => settings.includes(word));
+  return { topics: rule.topics, settings: needsOverwrite ? [...settings, "overwrite"] : settings };
+}
+
+/** Interprets a rule that `checkedRule` or `migratedRule` has returned. */
 export function parseRule({ topics, settings }: MqttRule): Rule {
   const words = settings.includes("format=senml") ? [...settings, "name=n", "value=v", "unit=s"] : settings;
   const values = new Map(words.map((word) => [nameOfSetting(word), word.slice(word.indexOf("=") + 1)]));
@@ -90,9 +102,8 @@ export function parseRule({ topics, settings }: MqttRule): Rule {
     value: values.get("value"),
     skipped: list("skip"),
     readsNumbers: values.has("numbers"),
-    overwrites: values.has("overwrite") || (values.has("compat") && !values.has("events")),
+    overwrites: values.has("overwrite"),
     keepsEvents: values.has("events") || EVENT_TIME_KEYS.has(values.get("time")),
-    isLegacy: values.has("compat"),
     storesAvailability: values.has("availability"),
   };
 }
@@ -134,6 +145,10 @@ function checkFilter(topics: string): void {
 function checkedSetting(word: string): string {
   const given = nameOfSetting(word);
   const name = given.trim().toLowerCase();
+  if (name === nameOfSetting(REMOVED_SETTING))
+    throw invalid(
+      `'${word}' is no longer supported: remove it, and write overwrite if a value should replace one with the same time`,
+    );
   const example = EXAMPLES.get(name);
   if (example === undefined) {
     const names = Array.from(EXAMPLES.keys());
@@ -155,7 +170,6 @@ function checkedSetting(word: string): string {
   const value = items.join(",");
   if (name === "format") return checkedChoice(name, value, FORMATS);
   if (name === "unit") return checkedChoice(name, value, UNITS);
-  if (name === "compat" && value !== "0.4.0") throw invalid(`'${word}' is not supported: write ${example}`);
   // Throws for an unknown zone.
   if (name === "zone") offsetsOf(value);
   return `${name}=${value}`;

@@ -59,7 +59,7 @@ export class TextSeries {
    * rejected there, or fix the type of a new one.
    */
   addPlaceholder({ device, layout, text, time, flagCell }: Placeholder, reading: Reading): void {
-    const { into, state } = reading;
+    const { into } = reading;
     const measurement = layout.measurements[0] as string;
     const store = (): void => {
       into.addRow(device, layout, [text], time, [text]);
@@ -71,7 +71,7 @@ export class TextSeries {
     };
     const isText = this.isText(device, measurement);
     if (isText === false) skip();
-    else if (isText === true || state.rule.isLegacy) store();
+    else if (isText === true) store();
     else if (into.choices.length >= MAX_CHOICES) skip();
     else {
       const asText = into.draft(reading, store);

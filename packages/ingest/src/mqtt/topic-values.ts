@@ -120,8 +120,7 @@ export class TopicValues {
     if (time === undefined) {
       const shown = isScalar(member.value) ? ` (${String(member.value).slice(0, 40)})` : "";
       reading.into.adjusted("timeReplaced", 1, `${path}: "${member.key}"${shown} is not a plausible time`);
-    }
-    if (time !== undefined || reading.state.rule.isLegacy) take(member);
+    } else take(member);
     return time;
   }
 

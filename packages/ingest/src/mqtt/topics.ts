@@ -2,7 +2,7 @@ import { ByteCache, hasCode, plainNode } from "@ringtide/common";
 import type { MqttRule } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";
 import { DATABASE } from "./message.ts";
-import { ARRIVAL, checkedRule, NO_RULE, nameOfSetting, parseRule, type Rule } from "./rule-syntax.ts";
+import { ARRIVAL, checkedRule, migratedRule, NO_RULE, nameOfSetting, parseRule, type Rule } from "./rule-syntax.ts";
 import type { SharedTopic } from "./shared-topic.ts";
 
 const TOPIC_BYTES = 64 * 1024 * 1024;
@@ -85,13 +85,16 @@ export class Topics {
   }
 }
 
-/** Sorts rules so that the first match is the most specific: from the left, a name precedes `+`, and `+` precedes `#`. */
+/**
+ * Returns stored rules as they apply: migrated, and sorted so that the first match is the most specific. From the left, a
+ * name precedes `+`, and `+` precedes `#`.
+ */
 export function inPrecedence(rules: readonly MqttRule[]): readonly MqttRule[] {
   const rankOf = (level: string): string => (level === "#" ? "2" : level === "+" ? "1" : `0${level}`);
   return rules
     .map((rule) => ({ rule, rank: rule.topics.split("/").map(rankOf).join("\0") }))
     .sort((a, b) => (a.rank < b.rank ? -1 : 1))
-    .map(({ rule }) => rule);
+    .map(({ rule }) => migratedRule(rule));
 }
 
 /** Returns the rule that applies to a topic. */

@@ -56,13 +56,6 @@ export function guessedValue(value: Scalar): Scalar {
   return typeof value !== "string" || CODE.test(value) ? value : valueOfText(value);
 }
 
-/** Like `guessedValue` in release 0.4.0, which also took identifiers for numbers. */
-export function legacyValue(value: Scalar): Scalar {
-  if (typeof value !== "string") return value;
-  const exact = valueOfText(value);
-  return typeof exact === "string" && INTEGER.test(exact) && Number.isFinite(Number(exact)) ? Number(exact) : exact;
-}
-
 const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
   ["true", true],
   ["on", true],

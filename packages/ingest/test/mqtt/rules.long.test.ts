@@ -94,7 +94,7 @@ it.each([
   ["a tags=a tags=b", "write it once"],
   ["a ignore time=ts", "write skip=KEY"],
   ["a events overwrite", "remove one"],
-  ["a compat=0.3.0", "write compat=0.4.0"],
+  ["a compat=0.4.0", "no longer supported: remove it"],
   ["a format=csv", "write format=csv columns="],
   ["a format=text time=ts", "time has no effect"],
   ["a columns=a,b time=t", "write one of a, b"],

@@ -1,6 +1,6 @@
 import { counted, durationText } from "@ringtide/common";
 import { shellQuoted } from "@ringtide/common/node";
-import { nameOfSetting, ruleFor, suggestedRule } from "@ringtide/ingest";
+import { migratedRule, nameOfSetting, REMOVED_SETTING, ruleFor, suggestedRule } from "@ringtide/ingest";
 import type { MqttRule, Problem, Remark, TopicEvents } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";
 import { nodetool } from "./commands.ts";
@@ -42,11 +42,34 @@ const REMARKS: readonly Kind[] = [
 
 /** Finds the MQTT topics that lose or confuse values, and the rules that they need. */
 export function mqttProblems(evidence: Evidence): readonly Problem[] {
-  return PROBLEMS.flatMap((kind) => findingsOf(evidence, kind, PROBLEM_MS)).map(({ name, ...finding }) => ({
+  const ofTopics = PROBLEMS.flatMap((kind) => findingsOf(evidence, kind, PROBLEM_MS)).map(({ name, ...finding }) => ({
     problem: name,
     ...finding,
     commands: [finding.fix ?? nodetool(evidence, "protocols")],
   }));
+  return [...ofTopics, ...migratedRules(evidence)];
+}
+
+/** Such a rule stores some payloads differently than before the upgrade, so the operator must confirm it. */
+function migratedRules(evidence: Evidence): readonly Problem[] {
+  const { mqttRules = [] } = evidence;
+  return mqttRules
+    .filter(({ settings }) => settings.includes(REMOVED_SETTING))
+    .map((rule) => {
+      const fix = ruleCommand(evidence, migratedRule(rule));
+      return {
+        problem: "mqtt-rule-migrated",
+        text: `the MQTT rule for ${rule.topics} has the removed setting ${REMOVED_SETTING}, and applies without it`,
+        advice:
+          "Implausible times, numbers such as 05, empty texts and long arrays are now stored as for other topics. Check a payload with nodetool mqtt-test. Then delete the rule, or save it as it applies now:",
+        fix,
+        commands: [fix],
+      };
+    });
+}
+
+function ruleCommand(evidence: Evidence, { topics, settings }: MqttRule): string {
+  return nodetool(evidence, ["mqtt-rule", topics, ...settings].map(shellQuoted).join(" "));
 }
 
 /** Finds the MQTT topics that lose nothing, but that a rule would store better. */
@@ -77,7 +100,7 @@ function findingsOf(
     const finding = { name, text: `MQTT topic ${topic}${others}: ${text}, last ${durationText(agoMs)} ago`, advice };
     const rule = settings && suggestedRule(topic, settings, ruleFor(topic, mqttRules));
     if (rule === undefined) return finding;
-    const fix = nodetool(evidence, ["mqtt-rule", rule.topics, ...rule.settings].map(shellQuoted).join(" "));
+    const fix = ruleCommand(evidence, rule);
     return { ...finding, advice: reason === "numberAsText" ? RULE_ADVICE : `${advice} ${RULE_ADVICE}`, fix };
   });
 }
@@ -87,8 +110,7 @@ function isSettled({ topic, settings, agoMs }: TopicEvents, rules: readonly Mqtt
   const current = ruleFor(topic, rules)?.settings ?? [];
   if (current.includes("ignore")) return true;
   const [main] = settings ?? [];
-  const decidesRepeats = ["events", "compat=0.4.0"].some((word) => current.includes(word));
-  if (decidesRepeats && main === "time=arrival") return true;
+  if (current.includes("events") && main === "time=arrival") return true;
   if (main === undefined) return false;
   return agoMs < PROBLEM_MS ? current.includes(main) : current.map(nameOfSetting).includes(nameOfSetting(main));
 }
