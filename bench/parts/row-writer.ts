@@ -29,6 +29,7 @@ async function serve(): Promise<void> {
   const welcome = {
     precision: "ms",
     protocol: 1,
+    serverVersion: "0.6.0",
     maxWriteBytes: 2 ** 24,
     insertWindowRequests: 64,
     insertWindowBytes: 2 ** 25,

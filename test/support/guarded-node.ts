@@ -46,7 +46,12 @@ export async function startGuardedNode(passwords: Readonly<Record<string, string
           OpenSession: async (bytes) => {
             const { user, password } = decodeMessage(OpenSessionRequest, bytes, "request");
             check(user, password);
-            return encodeMessage(OpenSessionResponse, { clusterName: "guarded", precision: "ms", protocol: 1 });
+            return encodeMessage(OpenSessionResponse, {
+              clusterName: "guarded",
+              precision: "ms",
+              protocol: 1,
+              serverVersion: "0.6.0",
+            });
           },
           CloseSession: async () => new Uint8Array(),
         },

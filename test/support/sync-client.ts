@@ -31,7 +31,9 @@ const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: sys
 
 /** The greeting of a made-up source cluster with one change feed. */
 export const SOURCE = {
-  ...{ protocolMin: 1, protocolMax: 1, version: "0" },
+  protocolMin: 1,
+  protocolMax: 4,
+  version: "0.6.0",
   ...{ clusterUuid: "00000000-0000-4000-8000-000000000001", clusterName: "edge" },
   ...{ precision: "ms", feed: 1, targetPath: "root" },
 } satisfies Init<SyncGreeting>;
@@ -84,7 +86,8 @@ export class Sender {
 
   /** Starts a change range of a group. */
   range(range: Init<SyncRange>): Promise<SyncAnswer> {
-    return this.part({ range: { group: 1, cut: 1, feed: SOURCE.feed, targetPath: SOURCE.targetPath, ...range } });
+    const usual = { group: 1, cut: 1, feed: SOURCE.feed, targetPath: SOURCE.targetPath, protocol: SOURCE.protocolMax };
+    return this.part({ range: { ...usual, ...range } });
   }
 
   items(items: readonly ImportItem[]): Promise<SyncAnswer> {

@@ -20,6 +20,7 @@ import {
   decodeMessage,
   encodeMessage,
   jsonRequest,
+  probeNodeRelease,
 } from "@ringtide/proto";
 
 export interface NodesOptions {
@@ -110,7 +111,10 @@ export class Nodes {
     const call = isShort
       ? { timeoutMs: SHORT_TIMEOUT_MS }
       : { timeoutMs: ANSWER_TIMEOUT_MS, signal: this.#options.signal };
-    return await callJson<T>(this.#connectionTo(address), "Backup", request, call, `response to ${command.do}`);
+    const connection = this.#connectionTo(address);
+    // Each run begins with a plan.
+    if (command.do === "plan") await probeNodeRelease(connection, address, call);
+    return await callJson<T>(connection, "Backup", request, call, `response to ${command.do}`);
   }
 
   #addressOf(node: NodeId): string {

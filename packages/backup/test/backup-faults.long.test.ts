@@ -206,16 +206,6 @@ describe("a backup", () => {
     expect((await at.verify()).faults).toEqual([]);
   });
 
-  it("is refused while a node runs an earlier release", async () => {
-    const at = await backingUp({ nodes: 1 });
-    const mixed = at.site.newCluster(3);
-    mixed.node(2).release = "0.2.0";
-    await mixed.form();
-    expect(await refusal(at.backUp({}, mixed))).toBe(
-      "UNSUPPORTED: backups can be made once all nodes have this version",
-    );
-  });
-
   it("is reported by doctor only if one exists and is too old", async () => {
     const at = await backingUp({ nodes: 1, flags: { backup_max_age_hours: "1" } });
     const missed = async () =>

@@ -1,4 +1,4 @@
-import type { Address, Net } from "@ringtide/common";
+import { type Address, addressText } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import {
   CLIENT_SERVICE,
@@ -12,6 +12,7 @@ import {
   type OperatorCommand,
   type OperatorCommandName,
   type OperatorResponse,
+  probeNodeRelease,
   RingRequest,
   type SiteReport,
 } from "@ringtide/proto";
@@ -35,7 +36,7 @@ export interface ReplicaReport {
   /** True once the replica has caught up after its start and serves reads. */
   readonly serves?: boolean;
   readonly stopped?: string;
-  /** Total size of the replica's data files. Nodes older than 0.2 omit this field and those below. */
+  /** Total size of the replica's data files. */
   readonly fileBytes?: number;
   readonly firstIndex?: number;
   /** Number of leader changes since the replica's node started. */
@@ -51,7 +52,7 @@ export interface NodeReport {
   readonly dataPort: number;
   readonly clientPort: number;
   readonly alive: boolean;
-  /** Null if unknown, or if the node is older than 0.2. Absent if the responding node is older than 0.2. */
+  /** Null if the node does not respond. */
   readonly version?: string | null;
   readonly longestTurnMs: number | null;
   readonly oldestPendingSyncMs: number | null;
@@ -59,7 +60,7 @@ export interface NodeReport {
   readonly diskLevel: number | null;
   /** Free space on the fullest file system that holds data or the log. */
   readonly diskFreeBytes: number | null;
-  /** The node is being removed. Nodes older than 0.2 omit this field and those below. */
+  /** The node is being removed. */
   readonly isLeaving?: boolean;
   /** The node was added and is receiving its first replicas. */
   readonly isJoining?: boolean;
@@ -82,11 +83,11 @@ export interface StatusReport {
   readonly cluster: { readonly uuid: string; readonly name: string; readonly replicas: number };
   readonly answeredBy: number;
   readonly sessions: number;
-  /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
+  /** How many nodes, whichever they are, may fail now without stopping writes. */
   readonly tolerableFailures?: number;
-  /** Absent unless the nodes name at least two sites, and in 0.4 and earlier. */
+  /** Absent unless the nodes name at least two sites. */
   readonly sites?: readonly SiteReport[];
-  /** Warnings for the operator. Older nodes omit this field. */
+  /** Warnings for the operator. */
   readonly warnings?: readonly string[];
   /** The nodes that are silent, dead, in maintenance or on probation. Absent if there are none. */
   readonly notices?: readonly NodeNotice[];
@@ -129,12 +130,12 @@ export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password
 };
 
 /** Fetches the cluster status from a node's client port. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
-export function fetchStatus(address: Address, options?: AskOptions | Net): Promise<StatusReport> {
+export function fetchStatus(address: Address, options?: AskOptions): Promise<StatusReport> {
   return ask<StatusReport>(address, "NodeStatus", encodeMessage(NodeStatusRequest, {}), options);
 }
 
 /** Fetches the partition table from a node's client port. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
-export function fetchRing(address: Address, options?: AskOptions | Net): Promise<RingReport> {
+export function fetchRing(address: Address, options?: AskOptions): Promise<RingReport> {
   return ask<RingReport>(address, "Ring", encodeMessage(RingRequest, {}), options);
 }
 
@@ -145,11 +146,11 @@ export function fetchRing(address: Address, options?: AskOptions | Net): Promise
 export function operate<Name extends OperatorCommandName, T = OperatorResponse<Name>>(
   address: Address,
   command: NamedCommand<Name>,
-  options?: AskOptions | Net,
+  options?: AskOptions,
 ): Promise<T>;
 /** For programs that pass the response type as a type argument. */
-export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T>;
-export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T> {
+export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions): Promise<T>;
+export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions): Promise<T> {
   const request = jsonRequest(command);
   const isLong = command.do === "verify" && command.isAdvanced === true;
   return ask<T>(address, "Operate", request, options, isLong ? COMPARE_TIMEOUT_MS : ORDER_TIMEOUT_MS);
@@ -159,16 +160,10 @@ async function ask<T>(
   address: Address,
   method: string,
   request: Uint8Array,
-  options: AskOptions | Net = {},
+  options: AskOptions = {},
   defaultTimeoutMs = TIMEOUT_MS,
 ): Promise<T> {
-  // Release 0.1.0 took a Net instead of options, and callers may still pass one.
-  const {
-    user,
-    password,
-    timeoutMs = defaultTimeoutMs,
-    ...network
-  }: AskOptions = "connect" in options ? { net: options } : options;
+  const { user, password, timeoutMs = defaultTimeoutMs, ...network } = options;
   const used = netOf(network, systemClock);
   const connection = used.connect(address, {
     service: CLIENT_SERVICE,
@@ -177,6 +172,8 @@ async function ask<T>(
     connectTimeoutMs: TIMEOUT_MS,
   });
   try {
+    // The status and the ring of any release are correct, and show which nodes need an upgrade.
+    if (method === "Operate") await probeNodeRelease(connection, addressText(address), { timeoutMs });
     return await callJson<T>(connection, method, request, { timeoutMs }, method);
   } finally {
     connection.close();

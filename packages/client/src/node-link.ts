@@ -17,6 +17,7 @@ import {
   encodeMessage,
   OpenSessionRequest,
   OpenSessionResponse,
+  requireNodeRelease,
 } from "@ringtide/proto";
 import type { ClusterCheck } from "./cluster-check.ts";
 import { InsertStream } from "./insert-stream.ts";
@@ -107,20 +108,20 @@ export class NodeLink {
     const opened = decodeMessage(OpenSessionResponse, answer, "response to OpenSession");
     if (opened.protocol < CLIENT_PROTOCOL.min || opened.protocol > CLIENT_PROTOCOL.max)
       throw new RingtideError("UNSUPPORTED", `${this.address} uses protocol ${opened.protocol}; update the client`);
-    const refusal = this.#clusterCheck.refusalOf(this.address, opened);
-    if (refusal !== undefined) {
+    try {
+      requireNodeRelease(this.address, opened.serverVersion);
+      const refusal = this.#clusterCheck.refusalOf(this.address, opened);
+      if (refusal !== undefined) throw refusal;
+    } catch (error) {
       await this.#closeSession();
-      throw refusal;
+      throw error;
     }
     this.takesPlainRows = opened.takesPlainRows;
     this.#isOpen = true;
     return opened;
   }
 
-  /**
-   * Checks whether the node responds, by canceling the nonexistent statement 0. Nodes of every release respond to that
-   * immediately, however many queries are queued.
-   */
+  /** Asks for the state of the node, which responds immediately, however many queries are queued. */
   async ping(options: PingOptions): Promise<PingResult> {
     const result = await this.#ping(options);
     if (result !== "silent") this.monitor.heard();
@@ -133,12 +134,10 @@ export class NodeLink {
     try {
       const response = await connection.unary("Cancel", request, call);
       const { nodeState } = decodeMessage(CancelResponse, response, "response to a ping");
-      if (nodeState === "") return "alive";
       return nodeState === "ready" ? "ready" : "impaired";
     } catch (error) {
       if (call.signal?.aborted || hasCode(error, "NET_TIMEOUT", "NET_UNREACHABLE", "NET_CLOSED")) return "silent";
-      // Releases up to 0.4.0 look the session up first.
-      return hasCode(error, "SESSION_UNKNOWN") ? "alive" : "refused";
+      return "refused";
     }
   }
 

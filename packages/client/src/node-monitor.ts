@@ -3,12 +3,11 @@ import { type Clock, msText, RingtideError, type Timer } from "@ringtide/common"
 /**
  * The outcome of a ping.
  * - `ready`: the node reports that it can serve writes.
- * - `alive`: the node responds, but does not report its state. Releases up to 0.4.0 never do.
  * - `impaired`: the node reports that it reaches no majority, or that its disk hangs.
  * - `refused`: the node rejects calls, for example because it is starting.
  * - `silent`: there was no response.
  */
-export type PingResult = "ready" | "alive" | "impaired" | "refused" | "silent";
+export type PingResult = "ready" | "impaired" | "refused" | "silent";
 
 /** The reason for leaving a node. */
 export type Suspicion = "silent" | "impaired";

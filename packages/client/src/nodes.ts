@@ -98,7 +98,7 @@ export class NodePool {
 
   async #ping(link: NodeLink): Promise<PingResult> {
     const result = await link.ping({ timeoutMs: PING_TIMEOUT_MS });
-    if (result === "ready" || result === "alive") this.#markWorking(link);
+    if (result === "ready") this.#markWorking(link);
     return result;
   }
 
@@ -111,8 +111,8 @@ export class NodePool {
       let lastResort: NodeLink | undefined;
       const pings = candidates.map(async (link) => {
         const result = await this.#ping(link);
-        // A node that does not report its state may be impaired too. An impaired node still serves some reads.
-        if (result === "ready" || (suspicion === "silent" && result === "alive")) resolve(link);
+        if (result === "ready") resolve(link);
+        // An impaired node still serves some reads.
         if (suspicion === "silent" && result === "impaired") lastResort ??= link;
       });
       void Promise.all(pings).then(() => resolve(lastResort));

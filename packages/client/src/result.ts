@@ -114,7 +114,7 @@ export class Result implements AsyncIterable<Row> {
     this.descending = header.descending;
     this.operation = header.operation;
     this.#firstNotes = header.notes;
-    this.#firstLosses = header.losses?.notes ?? header.notes.filter(isLossOfOlderNode);
+    this.#firstLosses = header.losses?.notes ?? [];
     this.#first = first;
     this.#lastNames = lastNames;
     this.#reader = reader;
@@ -477,9 +477,4 @@ function shortened(name: string, prefix: string): string {
   if (name.startsWith(prefix)) return name.slice(prefix.length);
   const [, call = "", path = ""] = FUNCTION_OF.exec(name) ?? [];
   return path.startsWith(prefix) ? call + path.slice(prefix.length) : name;
-}
-
-/** Nodes of release 0.5.0 send no `losses`, and always use this text. */
-function isLossOfOlderNode(note: string): boolean {
-  return note.endsWith("other devices have this measurement with another type. Query them separately");
 }

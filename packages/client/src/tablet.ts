@@ -26,8 +26,8 @@ import {
 import { isDate, type Precision, type TimeInput, type TimeUnit, tabletTimes, ticksOf } from "./time.ts";
 
 /**
- * A tablet is encoded before its cluster is known, and release 0.3.0 reads no newer version. Compactions apply the
- * newer encodings later.
+ * A tablet is encoded before its cluster is known, and nodes of 0.6.0 read no newer version while their cluster version is
+ * below 4. Compactions apply the newer encodings later.
  */
 const TABLET_ENCODER: EncoderVersion = 2;
 

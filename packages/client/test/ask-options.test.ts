@@ -27,12 +27,12 @@ it("sends credentials in any alphabet, and none without a user", async () => {
   const access = { user: "ünal 1", password: "p%:\n密\ud800" };
   await fetchStatus(address, access);
   await fetchRing(address, { ...access, net });
+  // The first of its two calls checks the release.
   await operate(address, { do: "groups" }, access);
   const named = { "ringtide-user": "%C3%BCnal%201", "ringtide-password": "p%25%3A%0A%E5%AF%86%EF%BF%BD" };
-  expect(callers.splice(0)).toEqual([named, named, named].map((each) => expect.objectContaining(each)));
+  expect(callers.splice(0)).toEqual([named, named, named, named].map((each) => expect.objectContaining(each)));
 
   await fetchStatus(address);
-  await fetchStatus(address, net); // as programs for 0.1 do
   await fetchStatus(address, { password: "alone" });
   expect(callers.flatMap(Object.keys).filter((key) => /user|password/.test(key))).toEqual([]);
 });

@@ -100,7 +100,7 @@ describe.each(REQUESTS)("%s", (name, send) => {
     const { a, b, c, clock, open, slowDown } = await setUp();
     const session = await open();
     a.state = "isolated";
-    c.state = "";
+    c.state = "disk-hung";
     clock.setTimer(700, () => {
       b.state = "isolated";
     });

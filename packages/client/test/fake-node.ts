@@ -76,6 +76,7 @@ export class FakeNode {
             clusterName: "test",
             precision: "ms",
             protocol: 1,
+            serverVersion: "0.6.0",
             maxWriteBytes: 1_000_000,
             insertWindowRequests: 8,
             insertWindowBytes: 1_000_000,

@@ -418,3 +418,16 @@ describe("execute", () => {
     await eventually("the node sees that the caller is gone", () => gone > 0);
   });
 });
+
+it.each([
+  ["0.5.0", false],
+  ["0.6.0", true],
+  ["0.10.0", true],
+  ["1.0.0", true],
+])("works with a node of release %s: %s", async (serverVersion, isSupported) => {
+  const started = await node();
+  started.welcome = { serverVersion };
+  const opening = session([started.address]);
+  if (isSupported) await opening;
+  else await expect(opening).rejects.toMatchObject({ code: "RELEASE_TOO_OLD" });
+});

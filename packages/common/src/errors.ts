@@ -292,6 +292,7 @@ export const ERRORS = {
     700,
     "No backup was created, because a group could not provide its files. The next run reuses the uploaded files.",
   ),
+  RELEASE_TOO_OLD: spec(3039, 700, "Upgrade the node or sync target."),
   READ_ONLY: spec(3040, 502, "The cluster is read-only until SET SYSTEM TO WRITABLE."),
 
   NET_UNREACHABLE: spec(4001, 706, "The peer cannot be reached.", { retryable: true }),

@@ -35,23 +35,6 @@ export interface PolicyOmission {
   readonly omittedDefault: string | undefined;
 }
 
-/** For programs that know only the storage groups. It takes `autogen` for the default. */
-export function policyMapOf(storageGroups: readonly string[]): PolicyMap {
-  // The client library includes this package, and Node 20 has no Map.groupBy.
-  const byDatabase = new Map<string, readonly string[]>();
-  for (const path of policyPathsOf(storageGroups)) {
-    const { database } = policyOfPath(path);
-    byDatabase.set(database, [...(byDatabase.get(database) ?? []), path]);
-  }
-  const map = new Map<string, PolicyPaths>();
-  for (const [database, paths] of byDatabase) {
-    if (paths.every(isAutogen)) continue;
-    const defaultPath = policyPathAmong(paths, database, AUTOGEN);
-    map.set(database, { paths, defaultPath, formerDefaults: [] });
-  }
-  return map;
-}
-
 /** Returns the sorted paths of the policies that contain the storage groups. */
 export function policyPathsOf(storageGroups: readonly string[]): readonly string[] {
   return [...new Set(storageGroups.toSorted().map((path) => `root.${splitPath(path)[1]}`))];

@@ -1,7 +1,10 @@
 import { expect, it } from "vitest";
-import { omittedPolicies, policyMapOf } from "../src/policy-coverage.ts";
+import { omittedPolicies, type PolicyMap } from "../src/policy-coverage.ts";
 
-const POLICIES = policyMapOf(["root.db.a", "root.db/month", "root.db2", 'root."a.b/c d"']);
+const POLICIES: PolicyMap = new Map([
+  ["a.b", { paths: ['root."a.b/c d"'], defaultPath: 'root."a.b"', formerDefaults: [] }],
+  ["db", { paths: ["root.db", "root.db/month"], defaultPath: "root.db", formerDefaults: [] }],
+]);
 
 it.each([
   [["root.db"], ["root.db/month"]],

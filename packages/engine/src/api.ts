@@ -415,12 +415,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    * rules for the directory are those of `exportSnapshot`. Throws BORDER_UNKNOWN if the feed's range does not end at
    * `end`, and NO_CHECKPOINT until this replica has flushed up to `end`.
    */
-  exportRange(
-    feed: number,
-    end: FeedPosition,
-    directory: string,
-    options?: { readonly omitsDeviceTags?: boolean },
-  ): Promise<void>;
+  exportRange(feed: number, end: FeedPosition, directory: string): Promise<void>;
   /**
    * Files that are missing or damaged, as found at opening, by a read or by `verify`. Reads that may need such a file
    * fail with DISK_CORRUPT (details: file).

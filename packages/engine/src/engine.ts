@@ -382,9 +382,9 @@ export class Engine implements ReplicaStorage {
     return this.#activities.run(() => exportSnapshot({ ...this.#exportSource(), allowsDamaged }, directory));
   }
 
-  exportRange(id: number, end: FeedPosition, directory: string, { omitsDeviceTags = false } = {}): Promise<void> {
+  exportRange(id: number, end: FeedPosition, directory: string): Promise<void> {
     const feed = () => this.feeds().find((one) => one.id === id);
-    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory, omitsDeviceTags));
+    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory));
   }
 
   #exportSource(): ExportSource {

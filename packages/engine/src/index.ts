@@ -25,7 +25,6 @@ export {
   beginRange,
   decodeItems,
   encodeItems,
-  guardedIfOpen,
   guardedSeriesOf,
   isChecked,
   itemBytes,

@@ -287,9 +287,9 @@ describe("an archive", () => {
   });
 
   it.each([
-    ["supportsArchives", { isArchive: true }],
-    ["keepsExpiredRows", {}],
-  ])("waits while its collector is of a release without %s", async (field, order) => {
+    ["supportsDeviceTags", { isArchive: true }, "older than"],
+    ["keepsExpiredRows", {}, "too old"],
+  ])("waits while its collector is of a release without %s", async (field, order, reason) => {
     const { site, cluster, sql, create, table, task } = await exporting({ starts: false });
     site.startCollectors();
     const net = cluster.node(0).machine.beside?.net;
@@ -307,7 +307,7 @@ describe("an archive", () => {
     site.startTool(0);
     await sql(insert("root.a.d", 1, 1));
     await create(order);
-    await task("it waits", ({ subtasks }) => subtasks.every(({ reason }) => reason?.includes("too old")));
+    await task("it waits", ({ subtasks }) => subtasks.every((subtask) => subtask.reason?.includes(reason)));
     expect(await table("root.a")).toEqual([]);
   });
 

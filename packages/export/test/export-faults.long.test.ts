@@ -44,15 +44,6 @@ describe("a task is refused", () => {
     );
   });
 
-  it("while nodes have an older release, and EXPORT cannot be granted then", async () => {
-    const { cluster, create, sql } = await exporting({ nodes: 3, starts: false, releases: ["0.2.0"] });
-    await cluster.run(5000);
-    await expect(create()).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    await sql("CREATE USER ann 'secret'", "GRANT USER ann PRIVILEGES ALL ON root");
-    expect(cluster.node(1).node?.cluster.metaState.access.may("ann", "EXPORT")).toBe(false);
-    await expect(sql("GRANT EXPORT TO USER ann")).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  });
-
   it.each([
     ["has other files, such as root.a/report.csv", { "root.a/report.csv": "1,2" }],
     [

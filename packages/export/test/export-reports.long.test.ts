@@ -20,15 +20,6 @@ describe("a path that matches nothing", () => {
     expect(await noteOn("root.plant.boyler", { user: "ann", password: "secret" })).toMatch(/^no series(?!.*boiler)/);
   });
 
-  it("also gets the note on quoted names during an upgrade", async () => {
-    const { sql, ask } = await exporting({ starts: false, flags: { hold_upgrade_at: "0.5.0" } });
-    await sql(insert("root.plant.boiler", 1, 1));
-    expect(await ask<CreatedExport>({ ...ORDER, path: "root.plant.Fan*" })).toMatchObject({
-      note: expect.stringMatching(/^no series/),
-      quotesNote: expect.stringContaining("names in quotes"),
-    });
-  });
-
   it("is reported by the status and the doctor until rows arrive", async () => {
     const { cluster, sql, create, task, tasks, problems } = await exporting({ settings: { commitIntervalMs: 60_000 } });
     await sql(insert("root.a.d", 1, 1));

@@ -1,4 +1,3 @@
-import { supports } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
 import { publish, TestNode } from "./mqtt/support.ts";
@@ -20,12 +19,8 @@ it("a batch with a refused value waits for commit_delay_ms only once", async () 
   expect(node.cluster.world.nowMs - startMs).toBeLessThan(2200);
 });
 
-it.each([
-  ["with row batches", {}, true],
-  ["while the upgrade is held", { hold_upgrade_at: "0.4.0" }, false],
-])("MQTT messages wait for commit_delay_ms once, %s", async (_, flags, hasBatches) => {
-  const node = await TestNode.start(1, { commit_delay_ms: "2000", ...flags });
-  expect(supports(node.host.serving().cluster.metaState, "rowBatches")).toBe(hasBatches);
+it("MQTT messages wait for commit_delay_ms once", async () => {
+  const node = await TestNode.start(1, { commit_delay_ms: "2000" });
   const client = await node.connect();
   await client.ask(publish("a/b", "1"));
   const startMs = node.nowMs;

@@ -15,12 +15,10 @@ import {
   withEarlierTypes,
 } from "@ringtide/session";
 import { ownPath, type Statement, textLiteral, withOwnQuotes } from "@ringtide/sql";
-import { type SeriesTypeName, storedType, typeName } from "@ringtide/tsfile";
 import { CallNotes } from "./call-notes.ts";
 import type { Cursor } from "./cursor.ts";
 import { untilAnswered } from "./retries.ts";
 import { Statuses } from "./status.ts";
-import { typeOfCode } from "./tablets.ts";
 
 /** The limit on a client's open results. Opening one more closes the oldest. */
 const MAX_CURSORS = 1000;
@@ -30,7 +28,7 @@ const QUOTES = /[`'"]/;
 
 interface ClientSessionParts {
   readonly sessions: SessionService;
-  readonly cluster: () => { readonly precision: Precision; readonly hasLaterTypes: boolean };
+  readonly cluster: () => { readonly precision: Precision };
   readonly random: Random;
   readonly clock: Clock;
   readonly request: Omit<OpenRequest, "session">;
@@ -114,12 +112,6 @@ export class ClientSession {
   /** Converts a result to the types that the client knows. */
   shown(rows: ResultSet): ResultSet {
     return this.#parts.knowsLaterTypes ? rows : withEarlierTypes(rows);
-  }
-
-  /** Returns the type for a series that a call creates: only the storage type, until all nodes know the later types. */
-  typeToCreate(code: number): SeriesTypeName {
-    const type = typeOfCode(code);
-    return typeName(this.#parts.cluster().hasLaterTypes ? type : storedType(type));
   }
 
   /** Interprets a text value with the session's time zone and the cluster's precision. */

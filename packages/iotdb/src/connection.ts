@@ -1,4 +1,4 @@
-import { type EndpointName, RingtideError, supports } from "@ringtide/common";
+import { type EndpointName, RingtideError } from "@ringtide/common";
 import {
   DIALECTS,
   type Dialect,
@@ -69,10 +69,7 @@ export class ClientConnection {
     this.close();
     this.#session = new ClientSession({
       sessions: this.options.serving().sessions,
-      cluster: () => {
-        const { record, metaState } = this.options.serving().cluster;
-        return { precision: record.precision, hasLaterTypes: supports(metaState, "laterTypes") };
-      },
+      cluster: () => this.options.serving().cluster.record,
       knowsLaterTypes: this.#knowsLaterTypes,
       random: this.options.random,
       clock: this.options.clock,

@@ -7,11 +7,12 @@ import {
   type Statement,
   spelledName,
 } from "@ringtide/sql";
-import { valueAt } from "@ringtide/tsfile";
+import { typeName, valueAt } from "@ringtide/tsfile";
 import type { Calls } from "./call-types.ts";
 import type { ClientSession } from "./client-session.ts";
 import type { CreateManySeriesRequest, Status } from "./generated/messages.ts";
 import { SUCCESS } from "./status.ts";
+import { typeOfCode } from "./tablets.ts";
 
 interface SeriesRequest {
   readonly path: string;
@@ -30,7 +31,7 @@ function statementOf(session: ClientSession, series: SeriesRequest): CreateTimes
   return {
     kind: "createTimeseries",
     path: checked(session, path),
-    type: session.typeToCreate(type),
+    type: typeName(typeOfCode(type)),
     encoding: ENCODINGS[encoding],
     compression: COMPRESSIONS[compression],
     ...(alias ? { alias: session.ownPath(alias) } : {}),

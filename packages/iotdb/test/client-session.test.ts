@@ -18,7 +18,7 @@ it("reopens an idle session for a user who changed the password earlier", () => 
   const principal = { name: "ann", credential: "old", from: "10.0.0.1:5000", endpoint: "iotdb" } as const;
   const client = new ClientSession({
     sessions,
-    cluster: () => ({ precision: "ms", hasLaterTypes: true }),
+    cluster: () => ({ precision: "ms" }),
     knowsLaterTypes: false,
     random: systemRandom,
     clock: systemClock,
@@ -34,7 +34,7 @@ it("retries a query for the current query_timeout_ms, which LOAD CONFIGURATION m
   const sessions = { queryTimeoutMs: 600_000, open: () => ({ id: 1 }), isOpen: () => true };
   const client = new ClientSession({
     sessions: sessions as unknown as SessionService,
-    cluster: () => ({ precision: "ms", hasLaterTypes: true }),
+    cluster: () => ({ precision: "ms" }),
     knowsLaterTypes: false,
     random: systemRandom,
     clock: systemClock,

@@ -48,8 +48,7 @@ export function verifyText(report: VerifyReport, options: VerifyOptions = {}): s
   const hasMajority = report.groups.every(({ difference }) => difference?.hasMajority !== false);
   if (isBad && hasMajority) lines.push(`some replicas are damaged or have diverged. ${adviceFor(report)}`);
   else if (!isBad && !isUnknown) lines.push("all replicas agree");
-  if (!isCompared)
-    lines.push("inconclusive: a group has no leader, or some nodes run a release that is too old for this comparison");
+  if (!isCompared) lines.push("inconclusive: a group has no leader, or its replicas could not be compared");
   else if (isUnknown)
     lines.push(
       "inconclusive: some replicas are unavailable, or have no file in common with the others yet (FLUSH creates one)",

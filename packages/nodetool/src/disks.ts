@@ -1,14 +1,6 @@
-import {
-  type DiskReport,
-  type DisksReport,
-  type NamedCommand,
-  type NodeDisks,
-  type OperatorCommandName,
-  type OperatorResponse,
-  operate,
-} from "@ringtide/client";
-import { addressText, bytesText, hasCode, printable, RingtideError } from "@ringtide/common";
-import type { Call, Command } from "./command.ts";
+import { type DiskReport, type DisksReport, type NodeDisks, operate } from "@ringtide/client";
+import { bytesText, printable } from "@ringtide/common";
+import type { Command } from "./command.ts";
 import { table } from "./table.ts";
 import { wrapped } from "./text.ts";
 import { numberIn } from "./values.ts";
@@ -18,25 +10,10 @@ export const disks: Command = {
   describe: "show the data directories of all nodes or of one, with their free space and replicas",
   run: async (call) => {
     const only = call.args["node"] === undefined ? {} : { node: numberIn(call.args, "node") };
-    const report = await askAboutDisks(call, { do: "disks", ...only });
+    const report = await operate(call.address, { do: "disks", ...only }, call.access);
     return { json: report, text: disksText(report) };
   },
 };
-
-/** Sends a command that nodes of 0.3 and earlier do not have. */
-export async function askAboutDisks<Name extends OperatorCommandName>(
-  { address, access }: Pick<Call, "address" | "access">,
-  command: NamedCommand<Name>,
-): Promise<OperatorResponse<Name>> {
-  try {
-    return await operate(address, command, access);
-  } catch (error) {
-    // Released nodes name the command that they do not know, and their messages cannot change.
-    if (!hasCode(error, "UNSUPPORTED") || !error.message.includes(`'${command.do}'`)) throw error;
-    const message = `the node at ${addressText(address)} runs an earlier release, which has only one data directory: upgrade it first`;
-    throw new RingtideError("UNSUPPORTED", message, { cause: error });
-  }
-}
 
 function disksText({ nodes }: DisksReport): string {
   const rows = table(["Node", "Directory", "Size", "Free", "Replica", "Data"], {
@@ -77,7 +54,6 @@ function linesOf(path: string): readonly string[] {
 
 function remarksOn({ node, unknown, move, failedMove, lost }: NodeDisks): readonly string[] {
   if (unknown === "down") return [`node ${node} does not respond`];
-  if (unknown === "earlier") return [`node ${node} runs an earlier release, which does not report its data directory`];
   const remarks = lost.map(
     ({ directory, groups }) => `node ${node} has lost ${directory}, and still lacks data files of ${groups.join(", ")}`,
   );

@@ -20,15 +20,7 @@ export const forceQuorum: Command = {
     const lost = lostIn(args);
     const acceptsLoss = args["acceptLoss"] === true;
     const command = { do: "forceQuorum", ...(lost && { lost }), ...(acceptsLoss && { acceptsLoss }) } as const;
-    const send = (isTrial: boolean): Promise<ForceReport> => operate(address, { ...command, isTrial }, access);
-    // An older node would ignore these flags and force the groups anyway.
-    const trial = lost !== undefined || acceptsLoss ? await send(true) : undefined;
-    if (trial !== undefined && trial.fenced === undefined)
-      throw new RingtideError(
-        "UNSUPPORTED",
-        "the contacted node runs a release without --lost and --accept-loss: upgrade it, or contact an upgraded node",
-      );
-    const report = isTrial && trial !== undefined ? trial : await send(isTrial);
+    const report = await operate(address, { ...command, isTrial }, access);
     return {
       json: { isDone: !isTrial, ...report },
       text: forceText(report, isTrial),
@@ -100,9 +92,7 @@ function survivorLines({ withoutSurvivor = [], fenced = [] }: ForceReport, isTri
   return [`${countText(withoutSurvivor.length, "group")} without a surviving replica:`, ...lines];
 }
 
-function fenceLines({ fenced, withoutFence = [], silent }: ForceReport, isTrial: boolean): readonly string[] {
-  if (fenced === undefined)
-    return ["No node is fenced, because the contacted node runs an older release. Keep the lost nodes switched off."];
+function fenceLines({ fenced = [], withoutFence = [], silent }: ForceReport, isTrial: boolean): readonly string[] {
   if (fenced.length === 0) return [];
   return [
     `${isTrial ? "To be fenced" : "Fenced"} permanently: ${named(fenced)}. A fenced node stops when it reaches a survivor, and keeps its files.`,
@@ -114,17 +104,16 @@ function fenceLines({ fenced, withoutFence = [], silent }: ForceReport, isTrial:
 }
 
 function closingLines(report: ForceReport, isTrial: boolean): readonly string[] {
-  const { silent, fenced, withoutSurvivor = [] } = report;
-  const lost = fenced ?? silent;
+  const { fenced = [], withoutSurvivor = [] } = report;
   const needsAcceptLoss = withoutSurvivor.some(
-    ({ members, isRecreated }) => isRecreated || members.every((id) => lost.includes(id)),
+    ({ members, isRecreated }) => isRecreated || members.every((id) => fenced.includes(id)),
   );
   if (!hasEffect(report)) return ["Nothing was changed."];
   if (!isTrial)
     return [
-      `done. Never start ${lost.length === 0 ? "a lost node" : `nodes ${nodesText(lost)}`} again with the old data directory: replace or remove each one`,
+      `done. Never start ${fenced.length === 0 ? "a lost node" : `nodes ${nodesText(fenced)}`} again with the old data directory: replace or remove each one`,
     ];
-  const lostFlag = fenced === undefined || fenced.length === 0 ? "" : ` --lost ${fenced.join(",")}`;
+  const lostFlag = fenced.length === 0 ? "" : ` --lost ${fenced.join(",")}`;
   return [
     "Rows that only the lost nodes had will be lost permanently, even if they were acknowledged.",
     `If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes${lostFlag}${needsAcceptLoss ? " --accept-loss" : ""}`,

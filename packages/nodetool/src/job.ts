@@ -58,9 +58,7 @@ function joined(first: Answer, second: Answer): Answer {
 function planText({ kind, nodes, ms, contested }: JobPlan): string {
   const verb = kind === "full" ? "will receive" : "will read";
   const lines = nodes.map(({ node, isPresent, bytes }) =>
-    isPresent
-      ? `  node ${node} ${verb} ${bytesText(bytes)}`
-      : `  node ${node} is not responding, or its release is too old`,
+    isPresent ? `  node ${node} ${verb} ${bytesText(bytes)}` : `  node ${node} is not responding`,
   );
   const noMajority = `replicas of ${contested.join(", ")} diverged and there is no majority: choose the correct node with --from`;
   const time = `${NAMES[kind]} will take about ${durationText(ms)}:`;
@@ -105,7 +103,7 @@ function jobText({ state, kind = "verify", since, nodes, damages }: JobReport): 
     rows.push([node, one.state, ...progress]);
   }
   const unknown = nodes.filter((one) => one.state === "unknown").length;
-  const away = `inconclusive for ${countText(unknown, "node")}: not responding, or the release is too old`;
+  const away = `inconclusive for ${countText(unknown, "node")}: not responding`;
   return [
     `${NAMES[kind]}, started ${since}: ${state}`,
     rows.toString(),

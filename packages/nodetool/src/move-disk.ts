@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type DiskMoveOrder, fetchRing, type NodeDisks } from "@ringtide/client";
+import { type DiskMoveOrder, fetchRing, type NodeDisks, operate } from "@ringtide/client";
 import { type Address, asRingtideError, bytesText, RingtideError } from "@ringtide/common";
 import { isSilence } from "./any-node.ts";
 import type { Answer, Call, Command } from "./command.ts";
-import { askAboutDisks } from "./disks.ts";
 import { numberIn, textIn } from "./values.ts";
 
 export const moveDisk: Command = {
@@ -18,7 +17,7 @@ export const moveDisk: Command = {
     const node = numberIn(args, "node");
     const atNode = { ...call, address: await addressOf(call, node) };
     try {
-      const order = await askAboutDisks(atNode, { do: "moveDisk", group, node, directory });
+      const order = await operate(atNode.address, { do: "moveDisk", group, node, directory }, call.access);
       if (!order.changed) return answer(order, "moved", `${group} of node ${node} is already in ${order.to}`);
       if (args["wait"] === false) return answer(order, "moving", "moving: to follow the move, run nodetool disks");
       return await untilMoved(atNode, order);
@@ -50,7 +49,7 @@ async function untilMoved(call: Call, order: DiskMoveOrder): Promise<Answer> {
   const { node, group, from, to, bytes } = order;
   call.note(`copying ${bytesText(bytes)} from ${from} to ${to}. The move continues if you interrupt this command`);
   for (let notedMs = performance.now(); ; await sleep(LOOK_MS)) {
-    const { nodes } = await askAboutDisks(call, { do: "disks", node });
+    const { nodes } = await operate(call.address, { do: "disks", node }, call.access);
     const { disks, move, failedMove } = nodes[0] as NodeDisks;
     if (move?.group !== group || move.to !== to) {
       const replicas = disks.find(({ directory }) => directory === to)?.replicas ?? [];

@@ -59,7 +59,7 @@ export function shortStatus(report: StatusReport): string {
   ].join("\n");
 }
 
-/** Formats the load of each node. Nodes older than 0.2 do not report it. */
+/** Formats the load of each node. A node that does not respond has no row. */
 function loadTable({ nodes }: StatusReport): string[] {
   const rows = table(["Node", "Replicas", "Leads", "Data", "Log", "Write waits"]);
   for (const { node, replicas, leads = 0, fileBytes = 0, logBytes = 0, oldestPendingSyncMs } of nodes)
@@ -167,10 +167,8 @@ function stateOf({ alive, isLeaving, isJoining, drains }: NodeReport): string {
   return isJoining ? "joins" : "up";
 }
 
-/** A node older than 0.2 reports no versions, neither its own nor those of others. */
 function versionOf({ alive, version }: NodeReport): string {
-  if (!alive) return "";
-  return version === undefined ? "?" : (version ?? "before 0.2");
+  return alive ? (version ?? "?") : "";
 }
 
 const levelOf = (level: number): string => (level === 0 ? "ok" : level === 1 ? "LOW" : "FULL");

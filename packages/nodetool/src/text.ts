@@ -14,7 +14,7 @@ export function leaderText(leader: number): string {
   return leader === 0 ? "none" : String(leader);
 }
 
-/** Says how many nodes may fail. Nodes of 0.4 and earlier do not report that, and get no line. */
+/** Says how many nodes may fail. Returns no line if that is unknown. */
 export function toleranceLines(tolerableFailures: number | undefined): readonly string[] {
   if (tolerableFailures === undefined) return [];
   return [`${tolerableFailures === 0 ? "no node" : countText(tolerableFailures, "node")} may fail right now`];

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { addressText, fetchRing, operate, type PendingReport } from "@ringtide/client";
-import { type Address, asRingtideError, Deadline, durationText, hasCode, RingtideError } from "@ringtide/common";
+import { type Address, asRingtideError, Deadline, durationText } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { isSilence } from "./any-node.ts";
 import type { Answer, Call, Command } from "./command.ts";
@@ -56,7 +56,7 @@ function answerOf(progress: Progress, timeoutMs: number): Answer {
   return { json: { isDone, ...progress }, text: lines.join("\n"), isBad: !isDone };
 }
 
-/** Polls any node that can answer, because the first one may be restarting, leaving, or not upgraded yet. */
+/** Polls any node that can answer, because the first one may be restarting or leaving. */
 class Poller {
   readonly #access: Call["access"];
   readonly #deadline: Deadline;
@@ -77,17 +77,12 @@ class Poller {
       try {
         return await this.#ask(address);
       } catch (error) {
-        if (hasCode(error, "UNSUPPORTED")) continue;
         if (!isSilence(error)) throw error;
         failures.push(`no status from ${addressText(address)}: ${asRingtideError(error).message}`);
         if (this.#deadline.isOver) break;
       }
     }
-    if (failures.length > 0) return { pending: failures };
-    throw new RingtideError(
-      "UNSUPPORTED",
-      "nodetool wait needs a node of release 0.5 or later: upgrade one, or use nodetool moves and nodetool status",
-    );
+    return { pending: failures };
   }
 
   async #ask(address: Address): Promise<PendingReport> {

@@ -5,7 +5,7 @@ import { asDiskError, type Credentials } from "@ringtide/common/node";
 /**
  * Returns the credentials of root from a node's data directory. Each running node stores a key there, which it alone
  * accepts as the password of root, so anyone who can read the directory owns the cluster. Returns undefined if there is
- * no key, as with an older node that has no passwords.
+ * no key.
  */
 export function ownerOf(dataDirectory: string): Credentials | undefined {
   try {

@@ -32,10 +32,45 @@ export function errorFromWire({ code, message, detailsJson }: WireError): Ringti
   return new RingtideError(code, message, { details: parseDetails(detailsJson) });
 }
 
-/**
- * True when a call failed because the port does not serve a method whose path contains `name`. Older releases send no
- * details with this error, so the path is read from the message.
- */
+/** True when a call failed because the port does not serve a method whose path contains `name`. */
 export function lacksMethod(error: unknown, name: string): boolean {
   return hasCode(error, "UNSUPPORTED") && error.message.includes(name);
+}
+
+/** The oldest release whose nodes this release's programs work with. */
+export const OLDEST_NODE_RELEASE = "0.6.0";
+
+/** Throws RELEASE_TOO_OLD for a node that reports an earlier release. `node` names it in the message. */
+export function requireNodeRelease(node: string, release: string): void {
+  if (release.localeCompare(OLDEST_NODE_RELEASE, "en", { numeric: true }) < 0)
+    throw nodeTooOld(node, `release ${release}`);
+}
+
+/**
+ * Like `requireNodeRelease`, for calls without a session, whose responses name no release. An earlier node would ignore
+ * the fields of a command that it does not know, so this must precede the command.
+ *
+ * It sends a command that came with 0.6.0, without its required field. That needs neither a privilege nor a majority,
+ * and has no effect: 0.6.0 and later releases miss the field, and earlier ones the command.
+ */
+export async function probeNodeRelease(
+  connection: Connection,
+  node: string,
+  options: Parameters<Connection["unary"]>[2],
+): Promise<void> {
+  try {
+    await connection.unary("Operate", jsonRequest({ do: "restoreDefaultPolicy" }), options);
+  } catch (error) {
+    if (hasCode(error, "CONFIG_INVALID_VALUE")) return;
+    // Another port, such as that of sync, has no such method. Release 0.1.0 has none either.
+    if (lacksMethod(error, "/Operate")) throw error;
+    throw hasCode(error, "UNSUPPORTED") ? nodeTooOld(node, "an earlier release") : error;
+  }
+}
+
+function nodeTooOld(node: string, release: string): RingtideError {
+  return new RingtideError(
+    "RELEASE_TOO_OLD",
+    `this program needs nodes of release ${OLDEST_NODE_RELEASE} or later, but ${node} runs ${release}: upgrade the cluster, or use the programs of its own release`,
+  );
 }

@@ -39,8 +39,6 @@ export interface ConsoleAlerts {
   readonly mayCreate: boolean;
   /** For the rules of other users. Owners always may drop and pause their own. */
   readonly mayDrop: boolean;
-  /** Whether the cluster's version allows FOR, pauses, OR REPLACE, the history, and rules without a receiver. */
-  readonly isUpgraded: boolean;
   /** Needs MONITOR. The overview lists alerts only then, because its own statements count in its chart of queries. */
   readonly isAnyFiring: boolean;
   /** Those of the serving node. Empty unless the user may create alerts. */

@@ -45,15 +45,15 @@ export interface CopySource {
   /** The encoder version for blocks that the program encodes itself. */
   readonly encoderVersion: number;
   readonly storageGroups: readonly string[];
-  /** The recently dropped ones, of which an archive may still lack rows. Releases up to 0.5.0 omit them. */
+  /** The recently dropped ones, of which an archive may still lack rows. */
   readonly droppedStorageGroups?: readonly string[];
-  /** The entries of the `PolicyMap`. Absent if the node runs release 0.5.0 or earlier. */
-  readonly policies?: readonly (readonly [database: string, paths: PolicyPaths])[];
+  /** The entries of the `PolicyMap`. */
+  readonly policies: readonly (readonly [database: string, paths: PolicyPaths])[];
   readonly feeds: readonly ChangeFeed[];
   /** The data groups of which this node has a replica. */
   readonly groups: readonly { readonly group: number; readonly leads: boolean }[];
-  /** The number of all data groups. Releases up to 0.5.0 omit it. */
-  readonly groupCount?: number;
+  /** The number of all data groups. */
+  readonly groupCount: number;
   /** The clusters that sync to this one, each with its target path. */
   readonly sources: readonly { readonly clusterUuid: string; readonly path: string }[];
 }

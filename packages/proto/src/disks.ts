@@ -5,8 +5,8 @@ export interface DisksReport {
 
 export interface NodeDisks {
   readonly node: number;
-  /** Why `disks` is empty: the node is `down`, or runs an `earlier` release, which does not report its directory. */
-  readonly unknown?: "down" | "earlier";
+  /** Why `disks` is empty: the node is `down`. */
+  readonly unknown?: "down";
   /** In the order of `data_dirs`. */
   readonly disks: readonly DiskReport[];
   /** The replica that is being copied to another directory. A node moves one at a time. */

@@ -1,4 +1,3 @@
-import { RingtideError } from "@ringtide/common";
 import type { ChangeFeedPosition } from "./copies.ts";
 
 /* The JSON messages of exports, which keep Delta Lake tables up to date with the cluster. See docs/export.md. */
@@ -186,15 +185,9 @@ export function exportDifferences({
 
 export interface PausedArchive extends DeletedExport, Pick<TaskReport, "lagSeconds" | "lost" | "missesDeletions"> {}
 
-/** Throws UNSUPPORTED if the report is from release 0.4.0 or earlier, which would create an ordinary task instead. */
-export function requireArchives({ pausedArchives }: ExportsReport): void {
-  if (pausedArchives === undefined)
-    throw new RingtideError("UNSUPPORTED", "the node runs an earlier release: upgrade all nodes to use --archive");
-}
-
 export interface ExportsReport {
   readonly tasks: readonly TaskReport[];
-  readonly pausedArchives?: readonly PausedArchive[];
+  readonly pausedArchives: readonly PausedArchive[];
   readonly tools: readonly (Omit<ToolProgress, "tasks"> & { readonly tasks: number })[];
   readonly collectors: readonly { readonly endpoint: string; readonly nodes: readonly number[] }[];
 }
@@ -225,8 +218,8 @@ export interface RowsCall extends CollectorCall {
   readonly maxBytes: number;
   /** For each existing table, by storage group: the slots for which it already has this range. */
   readonly has: readonly (readonly [storageGroup: string, slots: Slots])[];
-  /** The newest encoder version whose blocks the caller reads. Release 0.3.0 omits it, and reads version 2. */
-  readonly encoderVersion?: number;
-  /** True if the caller takes several values for one point, of which the first wins. Releases up to 0.5.0 do not. */
-  readonly takesOverlaps?: boolean;
+  /** The newest encoder version whose blocks the caller reads. */
+  readonly encoderVersion: number;
+  /** The caller takes several values for one point, of which the first wins. SyncTools before 0.6.0 omit it. */
+  readonly takesOverlaps: true;
 }

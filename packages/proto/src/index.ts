@@ -1,5 +1,14 @@
 export * from "./backups.ts";
-export { callerMetadata, callJson, errorFromWire, jsonRequest, lacksMethod } from "./calls.ts";
+export {
+  callerMetadata,
+  callJson,
+  errorFromWire,
+  jsonRequest,
+  lacksMethod,
+  OLDEST_NODE_RELEASE,
+  probeNodeRelease,
+  requireNodeRelease,
+} from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type { BackupCommand } from "./commands/backups.ts";
 export type { CopyCommand, CopyRequest } from "./commands/copies.ts";
@@ -36,5 +45,5 @@ export const CLIENT_PROTOCOL = { min: 1, max: 1 } as const;
 /** The gRPC service name in proto/sync.proto. */
 export const SYNC_SERVICE = "ringtide.v1.Sync";
 
-/** The sync protocol versions that this release supports. */
-export const SYNC_PROTOCOL = { min: 1, max: 4 } as const;
+/** The sync protocol versions that this release supports. Version 4 came with release 0.6.0. */
+export const SYNC_PROTOCOL = { min: 4, max: 4 } as const;

@@ -176,9 +176,9 @@ export interface ForceReport {
     /** The voters that do not respond or have lost entries. */
     readonly lost: readonly number[];
   }[];
-  /** The clusters that sync to this one, if `groups` is not empty. Absent in releases before 0.3. */
+  /** The clusters that sync to this one, if `groups` is not empty. */
   readonly senders?: readonly string[];
-  /** The nodes that the survivors reject from now on. Nodes of 0.4 and earlier omit this and the following fields. */
+  /** The nodes that the survivors reject from now on. */
   readonly fenced?: readonly number[];
   /** The remaining members that cannot store the fence, because they are silent or run an older release. */
   readonly withoutFence?: readonly number[];
@@ -288,9 +288,9 @@ export interface SiteReport {
 
 export interface DoctorReport {
   readonly problems: readonly Problem[];
-  /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
+  /** How many nodes, whichever they are, may fail now without stopping writes. */
   readonly tolerableFailures?: number;
-  /** Absent unless the nodes name at least two sites, and in 0.4 and earlier. */
+  /** Absent unless the nodes name at least two sites. */
   readonly sites?: readonly SiteReport[];
   /** Absent if there are none. */
   readonly remarks?: readonly Remark[];
@@ -380,7 +380,7 @@ export interface Problem {
   readonly advice: string;
   /**
    * Command lines for a POSIX shell, and SQL statements (which begin with an uppercase letter), that help with the
-   * problem. None of them deletes data. Absent in 0.3 and earlier.
+   * problem. None of them deletes data.
    */
   readonly commands?: readonly string[];
   /** A command line that completes the advice. */

@@ -20,7 +20,7 @@ export interface ProtocolEvents {
   readonly example: string;
   /** The time since the last one. */
   readonly agoMs: number;
-  /** For MQTT, the 20 most recent topics, the latest first. Absent in 0.4 and earlier. */
+  /** For MQTT, the 20 most recent topics, the latest first. */
   readonly topics?: readonly TopicEvents[];
 }
 

@@ -4,7 +4,7 @@ export interface QueriesReport {
   readonly running: readonly (ReportedQuery & {
     /** The id for KILL QUERY. */
     readonly id: string;
-    /** The memory that the query holds on all nodes together. Absent if its node runs 0.3 or earlier. */
+    /** The memory that the query holds on all nodes together. */
     readonly bytes?: number;
   })[];
   /** Newest first. */
@@ -27,7 +27,7 @@ export interface ReportedQuery {
   /** For a slow query, this excludes the time in which it waited for admission or for its client. */
   readonly elapsedMs: number;
   /**
-   * The user, the configuration key of the port, and the client's address. Absent if the node runs 0.3 or earlier. A
+   * The user, the configuration key of the port, and the client's address. A
    * query without a client has no port, and `from` is `continuous query NAME` or `internal`.
    */
   readonly user?: string;

@@ -37,7 +37,7 @@ export interface NetOptions {
   /**
    * Set this if peers may be proxies or third-party servers. Under gRPC's rules these close a connection after more
    * than two pings in five minutes, so only peers that identify themselves as Ringtide are pinged. Default: all peers
-   * are pinged, including old nodes that do not identify themselves.
+   * are pinged.
    */
   readonly callsStrangers?: boolean;
   /** Uses gzip for outgoing calls and their responses, with peers that accept it. Ports always accept it. */

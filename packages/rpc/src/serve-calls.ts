@@ -149,7 +149,7 @@ export class CallServer {
     try {
       this.#host.admit(call.caller, path);
       const serve = this.#methods.get(path);
-      // Released sync clients and backup tools look for the method path in this message.
+      // `lacksMethod` looks for the method path in this message.
       if (serve === undefined) throw new RingtideError("UNSUPPORTED", `this port has no method ${path}`);
       const timeoutMs = timeoutOf(headers);
       const reading = serve(call, headers);

@@ -138,14 +138,12 @@ function plain({ index, name }: ChangeFeedPosition): ChangeFeedPosition {
 
 async function link({ cluster }: Serving, command: CopyRequest<"link">): Promise<CopyLinks> {
   const { feed, group, end, centre, damaged, supportsDeviceTags } = command;
-  const request = {
-    feed,
-    group,
-    end,
-    copy: centre,
-    ...(damaged !== undefined && { damaged }),
-    omitsDeviceTags: supportsDeviceTags !== true,
-  };
+  if (supportsDeviceTags !== true)
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "this sync client or collector is older than release 0.6.0: upgrade it. The node keeps the changes until then",
+    );
+  const request = { feed, group, end, copy: centre, ...(damaged !== undefined && { damaged }) };
   const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
   const otherDirectory = otherDirectoriesOf(cluster).find((other) => directory.startsWith(`${other}/`));
   return { directory, bytes, ...(otherDirectory !== undefined && { otherDirectory }) };

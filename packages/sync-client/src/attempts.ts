@@ -21,6 +21,7 @@ const FOR_PEOPLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "CONFIG_CONFLICT",
   "CONFIG_INVALID_VALUE",
   "UNSUPPORTED",
+  "RELEASE_TOO_OLD",
   "PATH_INVALID",
   "TLS_FAILED",
   "PROXY_REFUSED",

@@ -2,8 +2,7 @@ import { splitSeries } from "@ringtide/common";
 import type { SyncSums } from "@ringtide/proto";
 
 /** One cluster's aggregates of a series for one day. */
-export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest"> &
-  Partial<Pick<SyncSums, "firstTime">>;
+export type DaySum = Pick<SyncSums, "series" | "day" | "count" | "first" | "last" | "sum" | "largest" | "firstTime">;
 
 export interface DeviceSums {
   readonly device: string;
@@ -108,9 +107,8 @@ function areEqual(a: DaySum, b: DaySum): boolean {
   return a.count === b.count && isSameValue(a.first, b.first) && isSameValue(a.last, b.last) && isSameSum(a, b);
 }
 
-/** Release 0.3.0 does not send `firstTime`. */
 function lacksOldRows(own: DaySum, other: DaySum): boolean {
-  const beginsEarlier = !own.firstTime || !other.firstTime || BigInt(other.firstTime) < BigInt(own.firstTime);
+  const beginsEarlier = BigInt(other.firstTime) < BigInt(own.firstTime);
   return own.count < other.count && beginsEarlier && isSameValue(own.last, other.last);
 }
 

@@ -36,7 +36,6 @@ export interface Connected {
   readonly stream: MessageStream;
   readonly maxChunkBytes: number;
   readonly maxWindowBytes: number;
-  readonly protocol: number;
 }
 
 export interface DeliveryOptions {
@@ -72,8 +71,6 @@ export class Delivery {
   #stream: MessageStream | undefined;
   /** The target's maximum chunk size. Set when the first stream opens. */
   maxChunkBytes = 0;
-  /** The negotiated protocol. Set when the first stream opens. */
-  protocol = 0;
   #sequence = 0;
   #underWay: readonly UnderWay[] = [];
   #underWayBytes = 0;
@@ -155,10 +152,9 @@ export class Delivery {
   }
 
   async #connect(): Promise<void> {
-    const { stream, maxChunkBytes, maxWindowBytes, protocol } = await this.#options.connect(this.isBroken);
+    const { stream, maxChunkBytes, maxWindowBytes } = await this.#options.connect(this.isBroken);
     this.#stream = stream;
     this.maxChunkBytes = maxChunkBytes;
-    this.protocol = protocol;
     this.#link.limitBytes = maxWindowBytes;
     this.#sequence = 0;
     stream.onMessage((message) => {

@@ -1,13 +1,11 @@
 import type { OwnNode } from "@ringtide/client/internal";
 import {
-  AUTOGEN,
   isPrefixPath,
   omissionText,
   omittedPolicies,
   policyOfPath,
   RingtideError,
   uncopiedAliasText,
-  uncopiedDefaultText,
 } from "@ringtide/common";
 import {
   type ChangeFeed,
@@ -101,8 +99,8 @@ export class Meeting {
       this.#feed = NO_FEED;
       throw new RingtideError("NET_CLOSED", "another cluster now responds at the target's address");
     }
-    const { maxChunkBytes, windowBytes: maxWindowBytes, protocol } = welcome;
-    return { stream: this.#target.open(), maxChunkBytes, maxWindowBytes, protocol };
+    const { maxChunkBytes, windowBytes: maxWindowBytes } = welcome;
+    return { stream: this.#target.open(), maxChunkBytes, maxWindowBytes };
   }
 
   /** Yields the target's daily sums for a source path, with series paths translated back to the source's. */
@@ -141,11 +139,8 @@ export class Meeting {
     };
     const welcome = await this.#target.greet(greeting, signal);
     if (feed === NO_FEED) return welcome;
-    const chosen = this.#chosenDefaults(source);
-    this.#defaults = chosen.join();
-    const ignored = welcome.takesDefaultPolicies ? [] : chosen.filter((path) => policyOfPath(path).policy !== AUTOGEN);
-    const reason = `the target runs release ${welcome.serverVersion}`;
-    this.#log("target", [...welcome.policyNotes, ...ignored.map((path) => uncopiedDefaultText(path, reason))]);
+    this.#defaults = this.#chosenDefaults(source).join();
+    this.#log("target", welcome.policyNotes);
     return welcome;
   }
 

@@ -1,12 +1,4 @@
-import {
-  isPrefixPath,
-  MAX_PATH_LENGTH,
-  type PolicyMap,
-  policyMapOf,
-  policyOfPath,
-  policyPathsOf,
-  SHORT_PATH_LENGTH,
-} from "@ringtide/common";
+import { isPrefixPath, MAX_PATH_LENGTH, type PolicyMap, policyOfPath, policyPathsOf } from "@ringtide/common";
 import { type ImportItem, withOnlyColumns } from "@ringtide/engine";
 import type { CopyRefusal, CopySource } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
@@ -31,29 +23,26 @@ export class Paths {
   }
 
   /** Returns the item with its target path, or undefined if none of it can be sent. */
-  there(item: ImportItem, protocol: number): ImportItem | undefined {
-    const maxLength = protocol >= 3 ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
+  there(item: ImportItem): ImportItem | undefined {
     const device = pathThere(item.device, this.#settings.targetPath);
-    const room = maxLength - device.length - 1;
+    const room = MAX_PATH_LENGTH - device.length - 1;
     if (item.kind === "series" && item.alias !== undefined && item.alias.length > room) {
-      this.#refuseLong(`${item.device}.${item.alias}`, maxLength);
-      return this.there({ ...item, alias: undefined }, protocol);
+      this.#refuseLong(`${item.device}.${item.alias}`);
+      return this.there({ ...item, alias: undefined });
     }
     if (item.measurements.every(({ length }) => length <= room)) return { ...item, device };
     const kept = item.measurements.flatMap((name, i) => (name.length <= room ? [i] : []));
     if (item.kind !== "deletion")
-      for (const name of item.measurements)
-        if (name.length > room) this.#refuseLong(`${item.device}.${name}`, maxLength);
+      for (const name of item.measurements) if (name.length > room) this.#refuseLong(`${item.device}.${name}`);
     if (kept.length === 0) return undefined;
     if (item.kind === "rows") return withOnlyColumns({ ...item, device }, kept);
     return { ...item, device, measurements: kept.map((i) => item.measurements[i] ?? "") };
   }
 
-  #refuseLong(path: string, maxLength: number): void {
-    const advice = maxLength < MAX_PATH_LENGTH ? ": upgrade the target to 0.5.0, then resend the series" : "";
+  #refuseLong(path: string): void {
     this.#refuse({
       path,
-      reason: `its path would be longer than ${maxLength} characters below ${this.#settings.targetPath}${advice}`,
+      reason: `its path would be longer than ${MAX_PATH_LENGTH} characters below ${this.#settings.targetPath}`,
     });
   }
 }
@@ -72,13 +61,13 @@ export function storageGroupsThere(
   return all.filter(isNeeded).map((group) => pathThere(group, targetPath));
 }
 
-export function policiesOf({ policies, storageGroups }: CopySource): PolicyMap {
-  return policies === undefined ? policyMapOf(storageGroups) : new Map(policies);
+export function policiesOf({ policies }: CopySource): PolicyMap {
+  return new Map(policies);
 }
 
 /** Returns the default retention policies that are sent. Below another target path, policies are ordinary paths. */
 export function defaultPoliciesThere(source: CopySource, settings: PathSettings): readonly string[] {
-  if (settings.targetPath !== ROOT || source.policies === undefined || !source.isCurrent) return [];
+  if (settings.targetPath !== ROOT || !source.isCurrent) return [];
   const policies = policiesOf(source);
   // A database that was dropped and created again may have returned to `autogen`, so those are listed too.
   const defaults = policyPathsOf(source.storageGroups).map(

@@ -20,7 +20,7 @@ import type {
 } from "@ringtide/proto";
 import { SYNC_PROTOCOL } from "@ringtide/proto";
 import type { Attempts } from "./attempts.ts";
-import { ChangeRules } from "./change-rules.ts";
+import { itemToSend } from "./change-rules.ts";
 import { type Chunk, chunksOf } from "./chunks.ts";
 import type { Delivery } from "./delivery.ts";
 import { GroupNote } from "./notes.ts";
@@ -183,7 +183,7 @@ export class RangeTransfer {
     const wantedBytes = () => Math.min(delivery.chunkBytes, chunkBytes);
     const leaveOut = (item: ImportItem) => this.#leaveOut(item);
     const chunkOptions = { compression, wantedBytes, maxBytes: delivery.maxChunkBytes, leaveOut };
-    for await (const chunk of chunksOf(this.#toSend(items, reader), chunkOptions)) {
+    for await (const chunk of chunksOf(this.#toSend(items), chunkOptions)) {
       await delivery.send(chunk);
       onProgress(reader.doneBytes, reader.totalBytes);
       await log.save();
@@ -220,17 +220,13 @@ export class RangeTransfer {
     if (!this.#hasMovedOn && !this.#hasSplit && !this.#isCutShort) await begin();
   }
 
-  async *#toSend(items: AsyncIterable<ImportItem>, reader: RangeReader): AsyncGenerator<ImportItem> {
-    const { selection, settings, delivery, feed } = this.#parts;
-    const rules = new ChangeRules({
-      ...{ sendsDeletions: settings.sendsDeletions, protocol: delivery.protocol, reader },
-      isAhead: feed.settings.kind === "ahead",
-      holdBack: (series) => this.#notice("heldBack", series.length, series),
-    });
+  async *#toSend(items: AsyncIterable<ImportItem>): AsyncGenerator<ImportItem> {
+    const { selection, settings, feed } = this.#parts;
+    const rules = { sendsDeletions: settings.sendsDeletions, isAhead: feed.settings.kind === "ahead" };
     for await (const item of items) {
       const part = selection === undefined ? item : selection.partOf(item);
-      const ruled = part && (await rules.apply(part));
-      const there = ruled && this.#paths.there(ruled, delivery.protocol);
+      const ruled = part && itemToSend(part, rules);
+      const there = ruled && this.#paths.there(ruled);
       if (there !== undefined) yield there;
     }
   }

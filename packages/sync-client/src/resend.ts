@@ -31,7 +31,7 @@ export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<
     }
   };
   await cleaningUp(ports.logger, sendAll, () => node.end(name));
-  const { groups, groupCount = groups.length } = source;
+  const { groups, groupCount } = source;
   if (groups.length < groupCount)
     ports.logger.warn(
       `this node has ${groups.length} of the ${groupCount} data groups, and has resent only their rows. Repeat the command on the other nodes`,

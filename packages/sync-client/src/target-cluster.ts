@@ -15,6 +15,8 @@ import {
   encodeMessage,
   type Init,
   lacksMethod,
+  OLDEST_NODE_RELEASE,
+  SYNC_PROTOCOL,
   SYNC_SERVICE,
   SyncGreeting,
   type SyncSums,
@@ -28,6 +30,9 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const ANSWER_TIMEOUT_MS = 60_000;
 /** Responses are small, and sums arrive one per message. */
 const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
+
+/** Finds the end of the target's range in its refusal of a greeting, which has no details. */
+const NEWEST_PROTOCOL = /protocol \d+ to \d+\D+\d+ to (\d+)/;
 
 /** The connection to the target cluster, which uses one of its nodes at a time. */
 export class TargetCluster {
@@ -53,6 +58,9 @@ export class TargetCluster {
       try {
         const answer = await connection.unary("Greet", request, { timeoutMs: ANSWER_TIMEOUT_MS, signal });
         const welcome = decodeMessage(SyncWelcome, answer, "response to a greeting");
+        // A node of 0.6.0 responds with the protocol of its cluster version, even if the greeting excludes it.
+        if (welcome.protocol < SYNC_PROTOCOL.min)
+          throw targetTooOld(address, `its cluster still uses sync protocol ${welcome.protocol}`);
         this.#learn(address, welcome);
         return welcome;
       } catch (error) {
@@ -121,12 +129,21 @@ function explained(error: RingtideError, address: Address): RingtideError {
   const told = (text: string) => new RingtideError(code, text, { cause: error });
   if (lacksMethod(error, "/Greet"))
     return told(`${addressText(address)} is not a sync port: set server_port to the target's sync_server_port`);
+  const newest = code === "UNSUPPORTED" ? NEWEST_PROTOCOL.exec(message)?.[1] : undefined;
+  if (Number(newest) < SYNC_PROTOCOL.min) return targetTooOld(address, `it supports only sync protocol ${newest}`);
   if (code !== "NET_UNREACHABLE") return error;
   if (details["errno"] === "ECONNREFUSED")
     return told(`${message}: set is_sync_enable on the target to open its sync_server_port`);
   if (details["errno"] === "ECONNRESET" || details["closedByPeer"] === true)
     return told(`${message}: the target's ip_white_list may not include this machine`);
   return error;
+}
+
+function targetTooOld(address: Address, reason: string): RingtideError {
+  return new RingtideError(
+    "RELEASE_TOO_OLD",
+    `the target at ${addressText(address)} is too old, because ${reason}: upgrade all its nodes to release ${OLDEST_NODE_RELEASE} or later, and remove hold_upgrade_at for an earlier release. The source keeps the changes until then`,
+  );
 }
 
 function mayDifferElsewhere({ code, spec }: RingtideError): boolean {

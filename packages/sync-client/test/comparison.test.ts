@@ -2,7 +2,8 @@ import { expect, it } from "vitest";
 import { type DaySum, differences, unexplained } from "../src/comparison.ts";
 
 function day(number: number, count: number, values: Partial<DaySum> = {}): DaySum {
-  return { series: "root.d.s", day: number, count, first: "1", last: "2", sum: "3", largest: "2", ...values };
+  const usual = { first: "1", last: "2", sum: "3", largest: "2", firstTime: String(100 - count) };
+  return { series: "root.d.s", day: number, count, ...usual, ...values };
 }
 
 const daysOf = (found: ReturnType<typeof differences>) => found.map((one) => one.day);

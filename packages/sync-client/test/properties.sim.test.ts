@@ -1,6 +1,5 @@
 import { OwnNode } from "@ringtide/client/internal";
 import { assert, PathPattern } from "@ringtide/common";
-import { STATE_FILE } from "@ringtide/engine";
 import { writeOwnerFiles } from "@ringtide/testkit";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { beforeAll, expect, it } from "vitest";
@@ -78,30 +77,26 @@ it("reports the device tags of the target that do not fit a series", async () =>
   expect((await centre.properties("root.p.full.sent")).tags).toEqual({ own: text });
 });
 
-it("gives no device tags to a sync client that does not know them", async () => {
-  await edge.run(create("old.s"), "ALTER DEVICE root.p.old UPSERT TAGS(line=former)");
+it("keeps the changes that it refuses to a sync client from before 0.6.0", async () => {
+  await edge.run(create("old.s"));
   await edge.send(centre);
-  await edge.run("ALTER DEVICE root.p.old UPSERT TAGS(line=current)");
+  await edge.run("ALTER TIMESERIES root.p.old.s ADD TAGS line=current");
   const node = edge.cluster.node(0);
   const process = node.machine.startBeside();
   const calls = new OwnNode("/data", { ...process, netToNode: () => process.net });
-  const readState = async (supportsDeviceTags: boolean): Promise<string> => {
+  const link = async (): Promise<unknown> => {
     await writeOwnerFiles(process, node);
     const feed = (await calls.greet()).feeds[0]?.id;
     const group = node.node?.cluster.data.placeOf("root.p.old").group;
     assert(feed !== undefined && group !== undefined, "the device is synced");
     const { end } = await calls.next({ feed, group, everyMs: 1000 });
     assert(end !== undefined, "the group has changes");
-    const { directory } = await calls.link({ feed, group, end, centre: "centre", supportsDeviceTags });
-    return new TextDecoder().decode(await process.disk.readFile(`${directory}/${STATE_FILE}`));
+    return calls.link({ feed, group, end, centre: "centre", supportsDeviceTags: false });
   };
-  for (const supportsDeviceTags of [true, false]) {
-    const state = await edge.cluster.runFor(readState(supportsDeviceTags), 60_000);
-    expect(state).toMatch(/current.*former/s);
-    expect(state.includes("device tag line")).toBe(supportsDeviceTags);
-  }
+  await expect(edge.cluster.runFor(link(), 60_000)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   node.machine.killBeside();
-  expect((await edge.send(centre)).conflicts).toBeUndefined();
+  await edge.send(centre);
+  expect((await centre.properties("root.p.old.s")).tags).toEqual({ line: "current" });
 });
 
 it("sends a deletion by tag for the series that have the tag at the source", async () => {

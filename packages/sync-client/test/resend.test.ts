@@ -126,7 +126,7 @@ it("clears the rejections of resent series, even while another node's client has
 it("is not undone by a client that is in the middle of a range", async () => {
   const { source, sender, feed } = await startWithRefusals();
   // Its path is too long on the target, so the client writes its note.
-  const long = "x".repeat(1000);
+  const long = "x".repeat(16_360);
   source.group.write("root.sg.d2", 0, 1, undefined, ["s", long]);
   source.onLink = () => source.note(feed, GROUP, JSON.stringify({ refused: REFUSED.slice(1) }));
   await sender.round(signal);

@@ -112,7 +112,7 @@ it("puts rows below the target path, and leaves out other storage groups and del
 
 it("leaves out series whose paths are too long on the target, and records them", async () => {
   const { source, target, settings } = await start();
-  const long = "x".repeat(1000);
+  const long = "x".repeat(16_360);
   source.group.write(DEVICE, 0, 3, undefined, ["s", long]);
   const report = await sendOnce({ ...settings, targetPath: `root.${"f".repeat(30)}` });
   expect(report).toMatchObject({ rows: 3, refused: 1 });
@@ -122,7 +122,7 @@ it("leaves out series whose paths are too long on the target, and records them",
 
 it("records rejected series even when the round ends early", async () => {
   const { source, target, settings } = await start();
-  const long = "x".repeat(1000);
+  const long = "x".repeat(16_360);
   source.group.write(DEVICE, 0, 3, undefined, ["s", long]);
   target.fault = ({ chunk }) => (chunk !== null && target.chunks.length > 0 ? "breaks before" : undefined);
   const round = sendOnce({ ...settings, targetPath: `root.${"f".repeat(30)}`, maxFailures: 1 });

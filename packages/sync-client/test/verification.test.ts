@@ -6,7 +6,7 @@ import { verify } from "../src/verification.ts";
 function endWith(...paths: readonly string[]) {
   return async function* (path: string): AsyncGenerator<DaySum> {
     for (const series of paths.filter((one) => one.startsWith(`${path}.`)))
-      yield { series, day: 1, count: 1, first: "1", last: "1", sum: "1", largest: "1" };
+      yield { series, day: 1, count: 1, first: "1", last: "1", sum: "1", largest: "1", firstTime: "0" };
   };
 }
 

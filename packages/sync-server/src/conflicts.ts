@@ -1,5 +1,5 @@
 import type { RingtideError } from "@ringtide/common";
-import { guardedIfOpen, type ImportConflict, type ImportItem, type RangePlace } from "@ringtide/engine";
+import type { ImportConflict, ImportItem, RangePlace } from "@ringtide/engine";
 import type { Init, SyncNotices, SyncRefused } from "@ringtide/proto";
 
 /** A response lists at most this many series per notice type, and only counts the rest. */
@@ -13,12 +13,12 @@ export interface Notices {
   readonly heldBack: SyncRefused[];
 }
 
-/** Adds the checks of protocol 2 to items of protocol 1. With `limitsDeletions`, the client applied `sync_deletes`. */
-export function withChecks(items: readonly ImportItem[], limitsDeletions: boolean): readonly ImportItem[] {
-  return items.map((item) => {
-    if (item.kind === "series") return { ...item, change: { before: undefined, ...item.change, isReported: false } };
-    return item.kind === "deletion" && !limitsDeletions ? guardedIfOpen(item) : item;
-  });
+/** Makes the leader check the properties of each series for conflicts, whatever the client has sent. */
+export function withChecks(items: readonly ImportItem[]): readonly ImportItem[] {
+  if (items[0]?.kind !== "series") return items;
+  return items.map((item) =>
+    item.kind === "series" ? { ...item, change: { before: undefined, ...item.change, isReported: false } } : item,
+  );
 }
 
 /**
@@ -48,13 +48,4 @@ export function resolved(
 
 export function noticesOf(series: readonly SyncRefused[] = []): Init<SyncNotices> | undefined {
   return series.length === 0 ? undefined : { count: series.length, series: series.slice(0, MAX_NAMED) };
-}
-
-/** Converts held-back deletions to rejections, which a 0.3.0 client shows to its operator. It ignores notices. */
-export function asRefusals(heldBack: readonly SyncRefused[] = []): readonly SyncRefused[] {
-  const total = heldBack.length > MAX_NAMED ? ` (one of ${heldBack.length} series)` : "";
-  return heldBack.slice(0, MAX_NAMED).map(({ path, reason }) => ({
-    path,
-    reason: `not deleted${total}: ${reason}. On a 0.3.0 source, DELETE needs a start time: upgrade the source, or delete on the target`,
-  }));
 }

@@ -7,7 +7,6 @@ import {
   RingtideError,
   requireShortPath,
   splitPath,
-  supports,
   uncopiedDefaultText,
   VERSION,
 } from "@ringtide/common";
@@ -42,32 +41,35 @@ export async function greet(
   }
   const others = await node.otherAddresses();
   return {
-    protocol: Math.min(protocol, protocolOfAllNodes(cluster)),
+    protocol,
     clusterUuid: record.clusterUuid,
     clusterName: record.clusterName,
     serverVersion: VERSION,
     maxChunkBytes: limitsOf(config).chunkBytes,
     windowBytes,
+    // Sync clients of 0.6.0 read this.
     takesDefaultPolicies: true,
     policyNotes: [...policyNotes],
     nodes: Array.from(others, ([nodeId, address]) => ({ nodeId, address: addressText(address) })),
   };
 }
 
-/** Members of 0.3.0 cannot apply the log entries of protocol 2, nor those of 0.4.0 the long paths of protocol 3. */
-function protocolOfAllNodes({ metaState }: ClusterApi): number {
-  // Members of 0.5.0 would store the device tags of protocol 4, but not pass them on to new series.
-  if (supports(metaState, "deviceTags")) return 4;
-  if (supports(metaState, "longPaths")) return 3;
-  return supports(metaState, "syncedChanges") ? 2 : 1;
+/** Earlier clients know only the code UNSUPPORTED, on which they keep their changes and tell the operator. */
+export function refuseOldClient(newestProtocol: number): void {
+  if (newestProtocol >= SYNC_PROTOCOL.min) return;
+  throw new RingtideError(
+    "UNSUPPORTED",
+    "the sync client is older than release 0.6.0: upgrade the source cluster and its sync clients. The source keeps the changes until then",
+  );
 }
 
 function protocolFor({ protocolMin, protocolMax }: SyncGreeting): number {
+  refuseOldClient(protocolMax);
   const protocol = Math.min(protocolMax, SYNC_PROTOCOL.max);
-  if (protocol >= Math.max(protocolMin, SYNC_PROTOCOL.min)) return protocol;
+  if (protocol >= protocolMin) return protocol;
   throw new RingtideError(
     "UNSUPPORTED",
-    `the sync client supports protocol ${protocolMin} to ${protocolMax}, but this node supports ${SYNC_PROTOCOL.min} to ${SYNC_PROTOCOL.max}: upgrade the older one`,
+    `the sync client supports protocol ${protocolMin} to ${protocolMax}, but this node supports ${SYNC_PROTOCOL.min} to ${SYNC_PROTOCOL.max}: upgrade the target`,
   );
 }
 
@@ -161,7 +163,7 @@ async function copyDefaultPolicies(
     try {
       notes.push(...(await sessions.defaultPolicies.copy(principal, path, clusterUuid)));
     } catch (error) {
-      if (!hasCode(error, "NO_PERMISSION", "UNSUPPORTED")) throw error;
+      if (!hasCode(error, "NO_PERMISSION")) throw error;
       notes.push(uncopiedDefaultText(path, error.message));
     }
   }

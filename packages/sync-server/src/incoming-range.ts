@@ -34,8 +34,6 @@ export class IncomingRange {
   readonly splits: readonly KnownSplit[];
   /** All items must be below this path. */
   readonly targetPath: string;
-  /** False for a 0.3.0 client. */
-  readonly limitsDeletions: boolean;
   readonly rejectedColumns = new RejectedColumns();
   /**
    * The error of the first part that failed. Later parts are then rejected too, because recording their position would
@@ -45,7 +43,7 @@ export class IncomingRange {
   readonly #done: FeedPosition | undefined;
   #last: RangePlace = { major: -1, minor: 0 };
 
-  constructor({ feed, group, done, end, cut, targetPath, splits, protocol }: SyncRange) {
+  constructor({ feed, group, done, end, cut, targetPath, splits }: SyncRange) {
     const feedPosition = positionOf(end);
     this.#done = positionOf(done);
     if (feed === 0 || feedPosition === undefined || feedPosition.index <= (this.#done?.index ?? 0))
@@ -58,7 +56,6 @@ export class IncomingRange {
     this.cut = cut;
     this.splits = splits.map(({ group: of, epoch, parts }) => ({ group: of, epoch, parts }));
     this.targetPath = targetPath;
-    this.limitsDeletions = protocol >= 2;
   }
 
   /** The piece that announces the range. It must be applied before any other. */

@@ -6,12 +6,11 @@ import {
   type Logger,
   RingtideError,
   type ServedStream,
-  supports,
 } from "@ringtide/common";
-import type { ImportItem } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, SyncAnswer, type SyncChunk, SyncPart } from "@ringtide/proto";
 import type { CallCounts, Principal, ServingNode } from "@ringtide/session";
-import { asRefusals, noticesOf, withChecks } from "./conflicts.ts";
+import { noticesOf, withChecks } from "./conflicts.ts";
+import { refuseOldClient } from "./greet.ts";
 import { IncomingRange } from "./incoming-range.ts";
 import { type Outcome, PieceQueue } from "./piece-queue.ts";
 import { memoryOf, readChunk } from "./read-chunk.ts";
@@ -90,7 +89,9 @@ export class SendStream {
       );
     this.#lastSequence = sequence;
     if (range !== null) {
-      this.#range = new IncomingRange(range);
+      const incoming = new IncomingRange(range);
+      refuseOldClient(range.protocol);
+      this.#range = incoming;
       this.#heard(this.#range, 0);
       this.#queue.add({ ...this.#range.beginning, done: (outcome) => this.#answer(sequence, outcome) });
     } else if (chunk !== null && this.#range !== undefined) await this.#readChunk(sequence, chunk, this.#range);
@@ -112,14 +113,13 @@ export class SendStream {
       memory.give(heldBytes);
       const outcome = joined(outcomes);
       if (outcome.error === undefined) calls.inserted(sinceMs, outcome.affected);
-      const refused = range.limitsDeletions ? outcome.refused : [...outcome.refused, ...asRefusals(outcome.heldBack)];
-      this.#answer(sequence, { ...outcome, refused });
+      this.#answer(sequence, outcome);
     };
     try {
       // After a failure, chunks get the same error without being decoded.
       const pieces =
         range.failure === undefined
-          ? range.piecesOf(this.#checked(await readChunk(chunk, compression, chunkBytes), range), joinedBytes)
+          ? range.piecesOf(withChecks(await readChunk(chunk, compression, chunkBytes)), joinedBytes)
           : [range.nothing];
       for (const piece of pieces)
         this.#queue.add({
@@ -135,12 +135,6 @@ export class SendStream {
       outcomes.push({ error: range.failure, affected: 0, refused: [] });
       end();
     }
-  }
-
-  /** While any member runs release 0.3.0, items are applied without checks, as in that release. */
-  #checked(items: readonly ImportItem[], { limitsDeletions }: IncomingRange): readonly ImportItem[] {
-    const isKnown = supports(this.#options.serving().cluster.metaState, "syncedChanges");
-    return isKnown && items[0]?.kind !== "rows" ? withChecks(items, limitsDeletions) : items;
   }
 
   #heard({ origin }: IncomingRange, bytes: number): void {

@@ -1,5 +1,5 @@
 import { widenTargets } from "@ringtide/cluster";
-import { allEnded, asRingtideError, type Clock, type Logger, RingtideError, retry, supports } from "@ringtide/common";
+import { allEnded, asRingtideError, type Clock, type Logger, type RingtideError, retry } from "@ringtide/common";
 import { divideItem, type ImportItem, isChecked } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import type { Principal, ServingNode } from "@ringtide/session";
@@ -52,12 +52,7 @@ async function takeChecked(
   taken: Taken,
   options: TakeOptions,
 ): Promise<void> {
-  const { metaState, data } = options.serving().cluster;
-  if (!supports(metaState, "syncedChanges"))
-    throw new RingtideError(
-      "OVERLOADED",
-      "this node has not yet learned that all nodes support sync protocol 2: retry",
-    );
+  const { data } = options.serving().cluster;
   const byGroup = Map.groupBy(all, ({ device }) => data.placeOf(device).group);
   await allEnded(Array.from(byGroup.values(), (items) => takeItems(range, items, taken, options)));
   for (const [series, message] of [

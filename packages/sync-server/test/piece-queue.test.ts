@@ -9,7 +9,7 @@ const NOTHING: Outcome = { affected: 0, refused: [] };
 
 function makeRange(): IncomingRange {
   const end = { index: 5, name: 1 };
-  return new IncomingRange({ feed: 1, group: 1, done: null, end, cut: 1, targetPath: "root", splits: [], protocol: 2 });
+  return new IncomingRange({ feed: 1, group: 1, done: null, end, cut: 1, targetPath: "root", splits: [], protocol: 4 });
 }
 
 /** A queue whose writes the test completes explicitly. */

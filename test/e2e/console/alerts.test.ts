@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalClusterState } from "@ringtide/cli";
 import type { Locator, Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { addReceiver, fillRule, receiversFile, startWebhook, type Webhook } from "./alert-support.ts";
 import { button, execute, MARKUP, REFUSED } from "./sql-support.ts";
@@ -283,25 +283,6 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     expect(await execute(cluster, "SHOW ALERTS")).toMatch(/> 60.*Asia\/Tokyo/);
   });
 
-  it("offer only what works while the upgrade is held", async () => {
-    const held = await startTestCluster({ nodes: 1, flags: { hold_upgrade_at: "0.5.0" } });
-    onTestFinished(() => endTestCluster(held));
-    await execute(held, `INSERT INTO ${OVEN}(time, temperature) VALUES (now() - 1h, 95.5)`);
-    const page = await openConsole(held, { fragment: `#/alerts?series=${OVEN}.temperature` });
-    await page.getByText("upgrade is not complete").waitFor();
-    await fillRule(page, { Value: "90", Window: "2s", "How long": "in all readings, even if only one" });
-    await page.getByLabel("sends only changes").check();
-    await page.getByText("The rule needs a receiver.").waitFor();
-    await addReceiver(page, webhook);
-    expect(await create(page)).toContain('min_value(locf(temperature)) > 90\nOVER 2s NOTIFY "ops"');
-    await rowOf(page, "Firing alerts", OVEN).waitFor();
-    const enabled = page.getByRole("table").getByRole("button", { disabled: false });
-    expect(await enabled.allTextContents()).toEqual(["Test", "Drop"]);
-    await button(page, "Drop").click();
-    await submitDialog(page, "Drop rule");
-    await execute(held, await commandOf(card(page, "Rules")));
-  });
-
   it("show a reader neither receivers nor the devices of others", async () => {
     await execute(
       cluster,
@@ -319,7 +300,6 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     expect((await (await login).json()).login.alerts).toEqual({
       mayCreate: false,
       mayDrop: false,
-      isUpgraded: true,
       isAnyFiring: true,
       receivers: [],
     });

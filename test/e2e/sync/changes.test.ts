@@ -1,11 +1,8 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
-import type { ImportItem } from "@ringtide/engine";
-import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import { greet, Sender, syncConnection } from "../../support/sync-client.ts";
 
 /* Tests what the source cluster's operators see when the target cluster has its own rows and properties. */
 
@@ -122,35 +119,4 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   expect(out).toContain(`root.line.m2.s: ${conflict}`);
   expect(out).toContain("series in which a deletion was held back: 1 so far");
   expect(out).toContain("do not repeat the statement on the target");
-});
-
-it("the target keeps its own rows and properties when the sync client is release 0.3.0", async () => {
-  const device = "root.old.d";
-  await to.execute(`CREATE TIMESERIES ${device}.s(speed) WITH DATATYPE=DOUBLE TAGS(hall=7, unit=rpm)`);
-  await to.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1), (2, 2), (3, 3)`);
-  const connection = syncConnection(addressOf(target.nodes[0]?.sync ?? ""));
-  onTestFinished(() => connection.close());
-  expect(await greet(connection)).toMatchObject({ protocol: 1 });
-  const sender = new Sender(connection);
-  await sender.range({ end: { index: 5, name: 5 } });
-  const deletion = (minor: number, first: bigint, last: bigint): ImportItem => ({
-    ...{ kind: "deletion", place: { major: 0, minor }, device, measurements: ["s"] },
-    ...{ from: first, to: last, dropsSeries: last === MAX_TIME },
-  });
-  const answer = await sender.items([deletion(1, MIN_TIME, 2n), deletion(2, 3n, 3n), deletion(3, MIN_TIME, MAX_TIME)]);
-  expect(await timesOf(device)).toEqual([1, 2]);
-  expect(answer.refused.map(({ reason }) => reason)).toEqual([
-    expect.stringContaining("not deleted: the target cluster keeps 2 rows"),
-    expect.stringContaining("not deleted: the series is kept with 2 rows"),
-  ]);
-  const series = {
-    path: `${device}.s`,
-    type: DataType.DOUBLE,
-    encoding: "",
-    compression: "",
-    tags: new Map([["unit", "hz"]]),
-  };
-  await sender.items([{ kind: "series", place: { major: 2, minor: 1 }, device, measurements: ["s"], ...series }]);
-  const [shown] = await rowsOf(`SHOW TIMESERIES ${device}`);
-  expect(shown?.values).toEqual(expect.arrayContaining(["speed", '{"hall":"7","unit":"hz"}']));
 });

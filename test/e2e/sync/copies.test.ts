@@ -39,8 +39,8 @@ async function take(feed: number, centre: string) {
   for (const { group } of groups) {
     const { state: found, end } = await ask<CopyNext>({ do: "next", feed, group, ...EVERY });
     if (found !== "range" || end === undefined) continue;
-    const links = await ask<CopyLinks>({ do: "link", feed, group, end, centre });
-    expect(await ask<CopyLinks>({ do: "link", feed, group, end, centre })).toEqual(links);
+    const links = await ask<CopyLinks>({ do: "link", supportsDeviceTags: true, feed, group, end, centre });
+    expect(await ask<CopyLinks>({ do: "link", supportsDeviceTags: true, feed, group, end, centre })).toEqual(links);
     const ports = { disk: createDisk(), clock: systemClock };
     const reader = await RangeReader.open({
       ...ports,
@@ -95,16 +95,16 @@ it("rejects invalid commands, and creates no hard links outside its directory", 
   const { groups } = await ask<CopySource>({ do: "greet" });
   const group = groups[0]?.group ?? 0;
   for (const centre of ["..", ".", "../../x", "a/b", "", "a b"])
-    await expect(ask({ do: "link", feed: 1, group, end, centre })).rejects.toMatchObject({
+    await expect(ask({ do: "link", supportsDeviceTags: true, feed: 1, group, end, centre })).rejects.toMatchObject({
       code: "CONFIG_INVALID_VALUE",
     });
   const refused = [
     [{ do: "nothing" }, "UNSUPPORTED"],
     [{ do: "begin", name: "x", settings: { kind: "theft" } }, "FRAME_MALFORMED"],
     [{ do: "next", feed: 1, group, ...EVERY }, "BORDER_UNKNOWN"],
-    [{ do: "link", feed: 1, group, end: 5, centre: "x" }, "CONFIG_INVALID_VALUE"],
-    [{ do: "link", feed: 1, group, end, centre: "x" }, "BORDER_UNKNOWN"],
-    [{ do: "link", feed: 1, group: 77, end, centre: "x" }, "NOT_LEADER"],
+    [{ do: "link", supportsDeviceTags: true, feed: 1, group, end: 5, centre: "x" }, "CONFIG_INVALID_VALUE"],
+    [{ do: "link", supportsDeviceTags: true, feed: 1, group, end, centre: "x" }, "BORDER_UNKNOWN"],
+    [{ do: "link", supportsDeviceTags: true, feed: 1, group: 77, end, centre: "x" }, "NOT_LEADER"],
   ] as const;
   for (const [command, code] of refused)
     await expect(ask(command as CopyCommand), JSON.stringify(command)).rejects.toMatchObject({ code });
@@ -124,7 +124,8 @@ it("releases hard links when the node restarts", async () => {
   for (const { group } of groups) {
     const { end } = await ask<CopyNext>({ do: "next", feed: feed.id, group, ...EVERY });
     if (end === undefined) continue;
-    linked = (await ask<CopyLinks>({ do: "link", feed: feed.id, group, end, centre: "c" })).directory;
+    linked = (await ask<CopyLinks>({ do: "link", supportsDeviceTags: true, feed: feed.id, group, end, centre: "c" }))
+      .directory;
   }
   expect(existsSync(linked)).toBe(true);
   state = await restartNode(state.directory, 1);

@@ -33,7 +33,7 @@ async function storageGroups(): Promise<unknown[]> {
 
 it("accepts a source cluster, lists the other nodes, and creates its storage groups", async () => {
   const welcome = await greet(as("root", "root"), { storageGroups: ["root.line1", "root.line2.cell"] });
-  expect(welcome.protocol).toBe(1);
+  expect(welcome.protocol).toBe(4);
   expect((await greet(as("root", "root"), { feed: 0 })).clusterUuid).toBe(welcome.clusterUuid);
   // The welcome omits a node that responds late.
   const otherNodes = async () => (await greet(as("root", "root"), { feed: 0 })).nodes;
@@ -77,6 +77,7 @@ it("rejects incompatible source clusters, and says why", async () => {
   const below = { passesOn: [{ clusterUuid, path: "root.centre" }] };
   const refused = [
     [{ protocolMin: 5, protocolMax: 6 }, "UNSUPPORTED", "protocol 5 to 6"],
+    [{ protocolMax: 3 }, "UNSUPPORTED", "older than release 0.6.0: upgrade the source"],
     [{ precision: "ns" }, "CONFIG_MISMATCH", "timestamp_precision is ns in cluster edge"],
     [{ clusterUuid }, "CONFIG_CONFLICT", "to itself"],
     [{ ...below, storageGroups: ["root.a", "root.centre.x"] }, "CONFIG_CONFLICT", "root.centre.x"],

@@ -246,3 +246,8 @@ it("checks privileges during a stream, and closes malformed streams", async () =
     expect(await confused.closed).toMatchObject({ code: "FRAME_MALFORMED" });
   }
 });
+
+it("refuses a range of a sync client from before 0.6.0", async () => {
+  const refused = new Sender(connection("root", "root", 0)).range({ ...range(5), protocol: 3 });
+  await expect(refused).rejects.toMatchObject({ code: "UNSUPPORTED", message: expect.stringContaining("upgrade") });
+});

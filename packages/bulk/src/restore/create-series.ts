@@ -19,7 +19,7 @@ export async function createSeries(session: Session, series: RestoredSeries): Pr
   await createOrActivate(session, { ...series, type }).finally(() => widen(session, series));
 }
 
-/** After a refusal, such as that of an earlier release, the series is restored like any other of its type. */
+/** After a refusal, the series is restored like any other of its type. */
 async function widen(
   session: Session,
   { path, type, widenedFrom }: RestoredSeries,

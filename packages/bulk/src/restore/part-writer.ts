@@ -100,7 +100,6 @@ export class PartWriter {
       : isPrefixPath(ttlTopOf(path), as)
         ? path
         : as;
-    // Milliseconds, because nodes of earlier releases accept no other unit.
     const value = ttlMs === FOREVER_MS ? "INF" : ttlMs;
     const set = `SET TTL TO ${withQuotedEnd(target.replace(/!$/, ""))} ${value}`;
     say(`${path} had a TTL of ${ttlText(ttlMs)}, which is not restored. To set it, run: ${set}`);

@@ -11,7 +11,7 @@ import { entryOf, parseFlags } from "./flags.ts";
 
 async function run(argv: readonly string[]): Promise<void> {
   const flags = await parseFlags(argv);
-  const { name, kind } = flags;
+  const { name } = flags;
   const location = locate(flags.dir, flags.file);
   const { file } = location;
   const before = readText(location);
@@ -33,8 +33,6 @@ async function run(argv: readonly string[]): Promise<void> {
     );
   if (location.isShared) return;
   print("A rule can run on any node. Copy this file to all other nodes, or run this command there.");
-  if ((kind !== "webhook" && kind !== "alertmanager") || flags.proxy !== undefined)
-    print("Upgrade all nodes first: a node of release 0.5.0 rejects the whole file if it has this receiver.");
 }
 
 async function sendTest(name: string, config: ReceiversConfig): Promise<void> {

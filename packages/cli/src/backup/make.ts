@@ -1,10 +1,9 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
-import { bytesText, counted, durationText, nullLogger, RingtideError, upgradeRequired } from "@ringtide/common";
+import { bytesText, counted, durationText, nullLogger, RingtideError } from "@ringtide/common";
 import {
   CREDENTIAL_FLAGS,
-  type Credentials,
   createMetrics,
   explainRefusal,
   NODE_FLAGS,
@@ -17,7 +16,6 @@ import {
   withPasswordFlag,
 } from "@ringtide/common/node";
 import { byteProgress, print } from "@ringtide/program";
-import { lacksMethod } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine, wholeFlag } from "./program.ts";
 
@@ -59,12 +57,6 @@ function parse(words: readonly string[]) {
     .parseAsync();
 }
 
-/** A node of a release without backups rejects the call as an unknown method. */
-export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
-  if (!lacksMethod(error, "Backup")) return explainRefusal(error, credentials);
-  return upgradeRequired("backups", "backups can be made");
-}
-
 export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {
   const flags = await parse(words);
   const options = await repositoryOptions(flags.to, flags, signal);
@@ -88,7 +80,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
     progress: byteProgress(),
     freeBytes: url.startsWith("file:") ? () => freeBytesAt(MACHINE.disk, pathOfFileUrl(url)) : undefined,
   }).catch((error: unknown) => {
-    throw explainFailure(error, credentials);
+    throw explainRefusal(error, credentials);
   });
   const { number, groups } = backup;
   const [time, sizeBytes] = [new Date(backup.beganMs).toJSON(), sizeOf(backup)];

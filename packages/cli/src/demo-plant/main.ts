@@ -31,7 +31,7 @@ async function createDatabase(session: Session): Promise<void> {
   }
 }
 
-/** The plant is useful without its dashboard, which needs MAINTAIN and a cluster of this release. */
+/** The plant is useful without its dashboard, which needs MAINTAIN. */
 async function addDashboard(operate: Operate): Promise<void> {
   try {
     await operate(SAVE_DASHBOARD);

@@ -39,16 +39,12 @@ export async function logIn(flags: SessionFlags, credentials: Credentials | unde
  * them nor at a running collector.
  */
 export async function localDirectories(cluster: Cluster, { collectors }: ExportsReport): Promise<readonly string[]> {
-  const { nodes } = await cluster.ask({ do: "disks" }).catch((error: unknown) => {
-    if (!hasCode(error, "UNSUPPORTED")) throw error;
-    throw new RingtideError("UNSUPPORTED", "export-parquet.sh needs nodes of version 0.4.0 or later", { cause: error });
-  });
+  const { nodes } = await cluster.ask({ do: "disks" });
   const readable = new Set(collectors.flatMap((collector) => collector.nodes));
   const [directories, reasons]: [string[], string[]] = [[], []];
-  for (const { node, disks, unknown } of nodes) {
+  for (const { node, disks } of nodes) {
     const directory = disks[0]?.directory;
-    const absence = unknown === "down" ? "it is down" : "it runs a version before 0.4.0";
-    const reason = directory === undefined ? absence : await whyUnreadable(directory, node, cluster.uuid);
+    const reason = directory === undefined ? "it is down" : await whyUnreadable(directory, node, cluster.uuid);
     if (reason !== undefined) reasons.push(`node ${node}: ${reason}`);
     else if (directory !== undefined) {
       directories.push(directory);

@@ -12,7 +12,7 @@ import {
 } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
 import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
-import { destinationUrl, requireArchives, withStore } from "@ringtide/proto";
+import { destinationUrl, withStore } from "@ringtide/proto";
 import { type Cluster, localDirectories, logIn } from "./cluster.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { ExportRun } from "./run.ts";
@@ -42,7 +42,6 @@ function createDirectory(given: string): string {
 async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult> {
   const report = await cluster.ask({ do: "exports" });
   requireNoSyncTool(report, flags);
-  if (flags.archive) requireArchives(report);
   const directories = await localDirectories(cluster, report);
   const directory = createDirectory(flags.directory);
   const workDirectory = `${directory}/${OWN_DIRECTORY}/work`;

@@ -36,7 +36,7 @@ function parse(argv: readonly string[]) {
   return withHelpLast(parser);
 }
 
-/** Releases before 0.3.0 record no address. */
+/** A node records its address once it has opened its ports. */
 function recordedAddress(dataDirectory: string): string {
   try {
     return existsSync(ownerEndpointFile(dataDirectory)) ? ownerEndpointOf(dataDirectory).address : "127.0.0.1";

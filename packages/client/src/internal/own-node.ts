@@ -23,6 +23,7 @@ import {
   type ExportTask,
   jsonRequest,
   type OwnerEndpoint,
+  requireNodeRelease,
   type SyncSums,
 } from "@ringtide/proto";
 import { askForSums } from "./sums.ts";
@@ -65,8 +66,10 @@ export class OwnNode {
     this.#ports = ports;
   }
 
-  greet(): Promise<CopySource> {
-    return this.#ask({ do: "greet" });
+  async greet(): Promise<CopySource> {
+    const source = await this.#ask<CopySource>({ do: "greet" });
+    requireNodeRelease(`the node of ${this.#directory}`, source.version);
+    return source;
   }
 
   /** Like `greet`, but rejects while the node's list of change feeds may be stale. */

@@ -18,7 +18,6 @@ export interface RangeRequest {
   readonly copy: string;
   /** A file of the previous links that the reader found damaged. */
   readonly damaged?: string;
-  readonly omitsDeviceTags?: boolean;
 }
 
 export interface LinkedRange {
@@ -141,14 +140,13 @@ export class RangeLinks {
     const { feed, group, end } = request;
     const known = this.#held.get(directory);
     const isSameState = known?.storage === storage && known.epoch === storage.epoch;
-    const isSameFormat = known?.omitsDeviceTags === request.omitsDeviceTags;
-    if (isSameState && isSameFormat && known.feed === feed && isSamePosition(known.end, end)) {
+    if (isSameState && known.feed === feed && isSamePosition(known.end, end)) {
       this.#held.touch(known);
       return known;
     }
     await this.#held.remove(directory);
     const { epoch } = storage;
-    await storage.exportRange(feed, end, directory, request);
+    await storage.exportRange(feed, end, directory);
     try {
       await linkTrash(disk, await this.#trashFor(feed, storage, this.#options.disks.directoryOf(group)), directory);
     } catch (error) {

@@ -57,9 +57,9 @@ export function ActionButton({ actions, ...action }: Action & { readonly actions
   const mayManage = alerts.mayDrop || rule.user === user;
   const isPossible = {
     Test: alerts.mayCreate && rule.receiver !== "",
-    Pause: mayManage && alerts.isUpgraded,
+    Pause: mayManage,
     Resume: mayManage,
-    Edit: mayManage && alerts.mayCreate && alerts.isUpgraded,
+    Edit: mayManage && alerts.mayCreate,
     Drop: mayManage,
   }[kind];
   return (

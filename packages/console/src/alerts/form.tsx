@@ -25,7 +25,6 @@ const LAST_VALUE_INTERVAL_MS = 10_000;
 const CONDITION_TEXTS = { above: "is above", below: "is below", equals: "equals", silent: "is silent" };
 const DURING_TEXTS = {
   throughout: "throughout the window",
-  all: "in all readings, even if only one",
   once: "at least once in the window",
 };
 
@@ -52,7 +51,7 @@ export function NewRule({
 }
 
 /** The fields that the user has not edited follow the others, and the node's receivers. */
-function draftOf({ path, type }: Series, { receivers, isUpgraded }: ConsoleAlerts, edited: Partial<Draft>): Draft {
+function draftOf({ path, type }: Series, { receivers }: ConsoleAlerts, edited: Partial<Draft>): Draft {
   const { scope = scopesOf(path)[0], condition = conditionsFor(type)[0] } = edited;
   const isOnce = edited.during === undefined ? condition === "equals" : edited.during === "once";
   return {
@@ -65,13 +64,8 @@ function draftOf({ path, type }: Series, { receivers, isUpgraded }: ConsoleAlert
     isHeld: condition === "equals",
     receiver: receivers[0] ?? "",
     ...edited,
-    // The upgrade may finish while the form is open.
-    during: isOnce ? "once" : wholeWindow(isUpgraded),
+    during: isOnce ? "once" : "throughout",
   };
-}
-
-function wholeWindow(isUpgraded: boolean): Draft["during"] {
-  return isUpgraded ? "throughout" : "all";
 }
 
 function Form({ series, onCreated }: { readonly series: Series; readonly onCreated: OnCreated }): JSX.Element {
@@ -79,7 +73,7 @@ function Form({ series, onCreated }: { readonly series: Series; readonly onCreat
   const [edited, setEdited] = useState<Partial<Draft>>({});
   const [outcome, setOutcome] = useState<"running" | CallError | undefined>(undefined);
   const draft = draftOf(series, alerts, edited);
-  const problem = problemOf(draft, series.type, !alerts.isUpgraded);
+  const problem = problemOf(draft, series.type);
   const sql = problem === undefined ? createAlertSql(draft, series.path, series.type) : undefined;
   const create = (event: Event): void => {
     event.preventDefault();
@@ -120,7 +114,7 @@ interface FieldsProps {
 }
 
 function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.Element {
-  const { receivers, isUpgraded } = useConsole().alerts;
+  const { receivers } = useConsole().alerts;
   const usesFor = draft.condition !== "silent" && draft.during === "throughout";
   const bind = <Key extends Exclude<keyof Draft, "isHeld">>(key: Key): Binding<Draft[Key]> => ({
     value: draft[key],
@@ -142,7 +136,7 @@ function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.E
             <Field label="Value" options={type === "BOOLEAN" ? ["true", "false"] : undefined} {...bind("value")} />
             <Field
               label="How long"
-              options={[wholeWindow(isUpgraded), "once"]}
+              options={["throughout", "once"]}
               textOf={(each) => DURING_TEXTS[each]}
               {...bind("during")}
             />
@@ -166,7 +160,7 @@ function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.E
         <Field label="Watch" options={scopesOf(path)} textOf={scopeText} {...bind("scope")} />
         <Field
           label="Receiver"
-          options={isUpgraded ? [...receivers, ""] : receivers}
+          options={[...receivers, ""]}
           textOf={(each) => each || "none (console only)"}
           {...bind("receiver")}
         />

@@ -38,12 +38,6 @@ export function AlertsPage(): JSX.Element {
   };
   return (
     <>
-      {!alerts.isUpgraded && (
-        <Notice tone="info">
-          <strong>The cluster's upgrade is not complete.</strong> Until then, rules need a receiver, cannot wait with
-          FOR, cannot be paused or edited, and keep no history.
-        </Notice>
-      )}
       <Prerequisites />
       {paths.length > 0 && <NewRule key={paths.join()} paths={paths} onCreated={onCreated} />}
       {outcome !== undefined && <OutcomeNotice outcome={outcome} />}
@@ -67,7 +61,7 @@ export function AlertsPage(): JSX.Element {
         }
       </Loaded>
       <Notes notes={ruleList.data?.notes ?? []} />
-      {alerts.isUpgraded && <RecentEpisodes />}
+      <RecentEpisodes />
       {actions.dialog}
     </>
   );
@@ -95,7 +89,7 @@ function OutcomeNotice({ outcome }: { readonly outcome: Outcome }): JSX.Element 
 
 /** Says what keeps the user from creating a rule, or from being notified. */
 function Prerequisites(): JSX.Element | null {
-  const { mayCreate, isUpgraded, receivers, receiversFile, receiversError } = useConsole().alerts;
+  const { mayCreate, receivers, receiversFile, receiversError } = useConsole().alerts;
   if (!mayCreate) return <p class="muted">Creating and testing rules needs the privilege CREATE_CONTINUOUS_QUERY.</p>;
   if (receiversError !== undefined)
     return (
@@ -108,8 +102,7 @@ function Prerequisites(): JSX.Element | null {
     <Notice tone="info">
       <p>
         <strong>There is no receiver yet, so alerts notify nobody.</strong> To add and test a webhook, run this on each
-        machine of the cluster.
-        {isUpgraded && " With --help, it explains e-mail, Teams, Discord, Telegram, ntfy and Alertmanager."}
+        machine of the cluster. With --help, it explains e-mail, Teams, Discord, Telegram, ntfy and Alertmanager.
       </p>
       <Code text={`sbin/add-receiver.sh ops webhook --file ${shellWord(receiversFile ?? "ALERT_RECEIVERS_FILE")}`} />
     </Notice>
@@ -118,8 +111,7 @@ function Prerequisites(): JSX.Element | null {
 
 function NoRules(): JSX.Element {
   const { alerts } = useConsole();
-  const [receiver = alerts.isUpgraded ? "" : "ops"] = alerts.receivers;
-  const durations = alerts.isUpgraded ? "OVER 5m FOR 5m" : "OVER 5m";
+  const [receiver = ""] = alerts.receivers;
   return (
     <Card title="Rules">
       <Empty icon="alerts" title="No alert rules yet">
@@ -128,7 +120,7 @@ function NoRules(): JSX.Element {
           <a href={href("explorer")}>Draw a series</a> and click <strong>Create alert</strong>, or run a statement:
         </p>
         <Code
-          text={`CREATE ALERT hot ON root.plant.**\nWHEN last_value(temperature) > 90\n${durations}${notifySql(receiver)}`}
+          text={`CREATE ALERT hot ON root.plant.**\nWHEN last_value(temperature) > 90\nOVER 5m FOR 5m${notifySql(receiver)}`}
         />
       </Empty>
     </Card>

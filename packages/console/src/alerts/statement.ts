@@ -12,8 +12,8 @@ export interface Draft {
   readonly scope: string;
   readonly condition: Condition;
   readonly value: string;
-  /** When the condition must be true in the window. `all` stands in for `throughout` while the cluster lacks FOR. */
-  readonly during: "throughout" | "all" | "once";
+  /** When the condition must be true in the window. */
+  readonly during: "throughout" | "once";
   readonly window: string;
   /** Whether a value holds until the next one. */
   readonly isHeld: boolean;
@@ -28,10 +28,7 @@ const LOCAL_TIME = /^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d)?)?$/;
 const GAP = String.raw`(?:\s|--[^\r\n]*[\r\n]|/\*(?:[^*]|\*(?!/))*\*/)`;
 const CREATE_ALERT = new RegExp(`^(${GAP}*CREATE)(?:${GAP}+OR${GAP}+REPLACE)?(?=${GAP}+ALERT)`, "i");
 const OPERATORS = { above: ">", below: "<", equals: "=" };
-const AGGREGATES = {
-  above: { all: "min_value", once: "max_value" },
-  below: { all: "max_value", once: "min_value" },
-} as const;
+const AGGREGATES = { above: "max_value", below: "min_value" } as const;
 
 export function conditionsFor(type: string): readonly [Condition, ...Condition[]] {
   if (NUMERIC.test(type)) return ["above", "below", "equals", "silent"];
@@ -58,17 +55,12 @@ export function sqlName(name: string): string {
 }
 
 /** Says which field keeps the draft from being a statement. */
-export function problemOf(
-  { name, condition, value, window, receiver }: Draft,
-  type: string,
-  needsReceiver: boolean,
-): string | undefined {
+export function problemOf({ name, condition, value, window }: Draft, type: string): string | undefined {
   if (condition !== "silent" && NUMERIC.test(type) && !/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(value.trim()))
     return "Enter the value as a number, such as 90 or -0.5.";
   if (condition === "equals" && value === "") return "Enter a value.";
   if (!DURATION.test(window.trim())) return "Enter the window as a duration, such as 30s, 5m or 2h.";
-  if (name.trim() === "") return "Enter a name.";
-  return needsReceiver && receiver === "" ? "The rule needs a receiver." : undefined;
+  return name.trim() === "" ? "Enter a name." : undefined;
 }
 
 function conditionSql({ condition, value, during, isHeld }: Draft, measurement: string, type: string): string {
@@ -77,11 +69,8 @@ function conditionSql({ condition, value, during, isHeld }: Draft, measurement: 
   const series = isHeld ? `locf(${measurement})` : measurement;
   // With min_value or max_value, FOR would begin only after a whole window, and the rule would wait twice as long.
   if (during === "throughout") return `last_value(${series}) ${OPERATORS[condition]} ${literal}`;
-  if (condition === "equals")
-    return during === "once"
-      ? `duration_if(${measurement} = ${literal}) > 0`
-      : `duration_if(${measurement} != ${literal}) = 0`;
-  return `${AGGREGATES[condition][during]}(${series}) ${OPERATORS[condition]} ${literal}`;
+  if (condition === "equals") return `duration_if(${measurement} = ${literal}) > 0`;
+  return `${AGGREGATES[condition]}(${series}) ${OPERATORS[condition]} ${literal}`;
 }
 
 export function notifySql(receiver: string): string {

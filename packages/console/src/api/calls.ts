@@ -54,7 +54,7 @@ export async function send(url: string, body: string | Blob | undefined, signal?
   throw error;
 }
 
-/** A response that is not the node's JSON comes from a proxy, or from a node of a release without the console. */
+/** A response that is not the node's JSON comes from a proxy. */
 async function errorOf(response: Response): Promise<CallError> {
   const json = (await response.json().catch(() => undefined)) as { readonly error?: ErrorJson } | undefined;
   return new CallError(json?.error ?? { code: UNREACHABLE, message: `the node answered HTTP ${response.status}` });

@@ -46,7 +46,6 @@ interface LinkedCheckpoint {
 interface Selection {
   readonly files: readonly DataFile[];
   readonly takesEntry: (entry: StoreEntry) => boolean;
-  readonly rewrite?: ((entry: StoreEntry) => StoreEntry) | undefined;
 }
 
 /** Chooses what to export of a checkpoint with these files. */
@@ -93,11 +92,8 @@ export async function exportSnapshot(
   }
 }
 
-async function* chosen(
-  entries: AsyncIterable<StoreEntry>,
-  { takesEntry, rewrite }: Selection,
-): AsyncGenerator<StoreEntry> {
-  for await (const entry of entries) if (takesEntry(entry)) yield rewrite?.(entry) ?? entry;
+async function* chosen(entries: AsyncIterable<StoreEntry>, { takesEntry }: Selection): AsyncGenerator<StoreEntry> {
+  for await (const entry of entries) if (takesEntry(entry)) yield entry;
 }
 
 async function linkCheckpoint(

@@ -283,19 +283,6 @@ export class RangeReader {
     for await (const [id, value] of this.#records.all(KeyTag.device)) yield* itemsOf(decodeDevice(id, value), range);
   }
 
-  /** The ids of the series that have points in the files of the range. A series item has its id as `minor`. */
-  async seriesWithRows(): Promise<ReadonlySet<number>> {
-    const ids = new Set<number>();
-    const { files, state } = await this.#open();
-    try {
-      for await (const { blocks } of files.devices({ slots: this.#slots }))
-        for (const { seriesIds } of blocks) for (const id of seriesIds) ids.add(id);
-    } finally {
-      await Promise.all([files.close(), state.close()]);
-    }
-    return ids;
-  }
-
   async *#rows(after: RangePlace, filter: RowsRequest): AsyncGenerator<ImportItem> {
     const { files, state } = await this.#open();
     try {

@@ -1,8 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import { type Feed, type FeedPosition, isSamePosition } from "../feeds/feed.ts";
 import type { DataFile } from "../files/data-file.ts";
-import { withoutDevicePairs } from "../schema/device-pairs.ts";
-import { decodeDevice, decodeFile, encodeDevice } from "../store/records.ts";
+import { decodeFile } from "../store/records.ts";
 import { KeyTag, type StoreEntry } from "../store/store.ts";
 import { type ExportSource, exportSnapshot } from "./export.ts";
 import { STATE_KEYS } from "./state-records.ts";
@@ -18,7 +17,6 @@ export async function exportRange(
   feedNow: () => Feed | undefined,
   end: FeedPosition,
   directory: string,
-  omitsDeviceTags: boolean,
 ): Promise<void> {
   const { group, checkpoint } = source;
   // The callback runs under the checkpoint lock. Once the feed has advanced, the range's deletions may be gone.
@@ -34,19 +32,8 @@ export async function exportRange(
         "NO_CHECKPOINT",
         `group ${group}: this replica has not flushed up to entry ${end.index} yet`,
       );
-    return { ...selectRange(files, feed, end.index), rewrite: omitsDeviceTags ? withoutDeviceTags : undefined };
+    return selectRange(files, feed, end.index);
   });
-}
-
-/** The series keep the values that they have inherited. */
-function withoutDeviceTags([key, value]: StoreEntry): StoreEntry {
-  if (key[0] !== KeyTag.device) return [key, value];
-  const device = decodeDevice(STATE_KEYS.number(key, 0), value);
-  for (const [id, earlier] of device.history?.bySeries ?? []) {
-    const records = earlier.map(({ at, properties }) => ({ at, properties: withoutDevicePairs(properties) }));
-    device.history?.bySeries.set(id, records);
-  }
-  return [key, encodeDevice({ ...device, series: device.series.map(withoutDevicePairs) })];
 }
 
 /** Selects a range's files, the records needed to read them, its new and altered series, and its deletions. */

@@ -27,9 +27,14 @@ export function readNextCall(bytes: Uint8Array): NextCall {
 }
 
 export function readRowsCall(bytes: Uint8Array): RowsCall {
-  return read(
+  const call = read<RowsCall>(
     bytes,
     ({ epoch, fromSlot, maxBytes, has, encoderVersion = 0 }) =>
       [epoch, fromSlot, maxBytes, encoderVersion].every(isNumber) && Array.isArray(has) && has.every(isTable),
+  );
+  if (call.takesOverlaps === true) return call;
+  throw new RingtideError(
+    "UNSUPPORTED",
+    "the SyncTool is older than release 0.6.0: upgrade it, and its tasks continue",
   );
 }

@@ -19,7 +19,7 @@ export async function* slotBatchOf(
   expiredRows: (takes: (device: string) => boolean) => AsyncIterable<ImportItem>,
 ): AsyncGenerator<Entry> {
   const { slotStrategy } = source;
-  const readable = commonEncoderVersion(call.encoderVersion ?? 2);
+  const readable = commonEncoderVersion(call.encoderVersion);
   const encoderVersion = Math.min(source.encoderVersion, readable);
   const pattern = new PathPattern(task.path, task.ignoresQuotes === true);
   const times = { from: task.from === undefined ? MIN_TIME : BigInt(task.from), to: MAX_TIME };
@@ -54,8 +54,7 @@ export async function* slotBatchOf(
     yield* entriesOf(item);
   }
   const isWithin = (device: string) => ownsSlot([[call.fromSlot, untilSlot]], slotOf(device, slotStrategy));
-  if (call.takesOverlaps === true)
-    for await (const item of expiredRows((device) => isWithin(device) && reader.owns(device))) yield* entriesOf(item);
+  for await (const item of expiredRows((device) => isWithin(device) && reader.owns(device))) yield* entriesOf(item);
   for await (const entry of seriesEntries(reader.newSeries(), {
     tableFor: (series) =>
       isWithin(series.device) && selection.partOf(series) ? tableFor(series.device, seriesTableOf) : undefined,

@@ -7,6 +7,7 @@ import {
   type NamedCommand,
   type OperatorCommandName,
   type OperatorResponse,
+  probeNodeRelease,
 } from "@ringtide/proto";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 
@@ -20,6 +21,8 @@ export class ClusterCalls {
   #nodes: readonly Address[];
   #failures = 0;
   #connection: Connection | undefined;
+  /** Resolves once the release of the connected node is known to be supported. */
+  #probe: Promise<void> | undefined;
 
   constructor(ports: SyncToolPorts, settings: SyncToolSettings) {
     this.#ports = ports;
@@ -36,6 +39,7 @@ export class ClusterCalls {
     const connection = this.#connection ?? this.#connect();
     this.#connection = connection;
     try {
+      await this.#probe;
       return await callJson(connection, "Operate", jsonRequest(command), { timeoutMs: TIMEOUT_MS });
     } catch (error) {
       if (this.#connection === connection) {
@@ -50,12 +54,14 @@ export class ClusterCalls {
     const address = this.#nodes[this.#failures % this.#nodes.length];
     if (address === undefined) throw new RingtideError("INTERNAL", "no node address is configured");
     const { user, password } = this.#settings.credentials() ?? {};
-    return this.#ports.net.connect(address, {
+    const connection = this.#ports.net.connect(address, {
       service: CLIENT_SERVICE,
       metadata: callerMetadata(user, password),
       maxMessageBytes: MAX_ANSWER_BYTES,
       connectTimeoutMs: TIMEOUT_MS,
     });
+    this.#probe = probeNodeRelease(connection, addressText(address), { timeoutMs: TIMEOUT_MS });
+    return connection;
   }
 
   close(): void {

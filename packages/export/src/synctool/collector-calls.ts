@@ -51,7 +51,10 @@ export class CollectorCalls {
   }
 
   /** Streams a slot batch. The last entry is its end marker. */
-  async *slotBatch(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
+  async *slotBatch(
+    wanted: Omit<RowsCall, keyof CollectorCall | "encoderVersion" | "takesOverlaps">,
+    signal: AbortSignal,
+  ): AsyncGenerator<Entry> {
     const request = jsonRequest({
       ...this.#call,
       ...wanted,

@@ -1,6 +1,6 @@
 import type { SyncToolSettings } from "@ringtide/export";
 import type { CreatedExport, DoctorReport, ExportsReport, OperatorRequest, TaskReport } from "@ringtide/proto";
-import type { Release, SimClusterOptions } from "@ringtide/testkit";
+import type { SimClusterOptions } from "@ringtide/testkit";
 import { ExportSite, LAKE, rowsOfCluster, TableReader } from "@ringtide/testkit";
 
 type Order = Partial<OperatorRequest<"createExport">>;
@@ -9,20 +9,17 @@ interface Options extends Partial<SimClusterOptions> {
   readonly settings?: Partial<SyncToolSettings>;
   /** Whether to start the collectors and one SyncTool. True by default. */
   readonly starts?: boolean;
-  /** The releases of the first nodes. */
-  readonly releases?: readonly Release[];
 }
 
 const LIMIT_MS = 120_000;
 
 /** A simulated cluster of one node, unless the options say otherwise, with the programs of the export. */
-export async function exporting({ settings = {}, starts = true, releases = [], ...options }: Options = {}) {
+export async function exporting({ settings = {}, starts = true, ...options }: Options = {}) {
   const replicas = { default_replica_num: String(Math.min(3, options.nodes ?? 1)) };
   const site = new ExportSite({ seed: 1, nodes: 1, ...options, flags: { ...replicas, ...options.flags } });
   const { cluster, store } = site;
   const during = <T>(work: Promise<T>) => cluster.runFor(work, LIMIT_MS);
   site.settings = settings;
-  for (const [i, release] of releases.entries()) cluster.node(i).release = release;
   await cluster.form();
   const { session } = await during(cluster.connect());
   if (starts) {

@@ -98,7 +98,6 @@ export class PayloadTimes {
     const nanos = time.repeatsAfterMs ? this.#inRepeatedHour(time, row, path, reading) : time.nanos;
     if (time.guess !== undefined) into.adjusted("timeGuessed", 1, `${path}: the time ${given} ${time.guess}`);
     const ticks = nanos / this.#nanosPerTick;
-    if (rule.isLegacy && BigInt.asIntN(64, ticks) !== ticks) return undefined;
     if (ticks * this.#nanosPerTick !== nanos)
       into.adjusted("timeTruncated", 1, `${path}: the time ${given} is finer than ${this.#precision}`);
     return ticks;
@@ -123,15 +122,15 @@ export class PayloadTimes {
     const asUtc = nanosOf(text);
     if (asUtc === undefined) return undefined;
     const writtenMs = Number(asUtc / NANOS_PER_MS);
-    if (HAS_ZONE.test(text)) return rule.isLegacy || isPlausibleStated(writtenMs) ? { nanos: asUtc } : undefined;
-    if (!rule.isLegacy && !isPlausibleLocal(writtenMs, nowMs)) return undefined;
+    if (HAS_ZONE.test(text)) return isPlausibleStated(writtenMs) ? { nanos: asUtc } : undefined;
+    if (!isPlausibleLocal(writtenMs, nowMs)) return undefined;
     const zone = rule.zone ?? this.#zone;
     const offsetAt = this.#offsetsOf(zone);
     const firstMs = localToEpochMs(writtenMs, offsetAt);
     // Shifting a time that the clocks skip would overwrite the row of an hour later.
     if (firstMs + 1000 * offsetAt(firstMs) !== writtenMs) return undefined;
     const secondMs = writtenMs - 1000 * offsetAt(firstMs + DAY_MS);
-    const isRepeated = !rule.isLegacy && secondMs > firstMs && secondMs + 1000 * offsetAt(secondMs) === writtenMs;
+    const isRepeated = secondMs > firstMs && secondMs + 1000 * offsetAt(secondMs) === writtenMs;
     const zoneGuess = rule.zone === undefined ? `has no zone, and was read in ${zone}` : undefined;
     return {
       nanos: asUtc + BigInt(firstMs - writtenMs) * NANOS_PER_MS,
@@ -198,7 +197,7 @@ function ofNumber(value: number | bigint, rule: Rule, reading: Reading): ParsedT
   if (unit === undefined) return undefined;
   const ms = Math.round((Number(value) * Number(unit.nanos)) / 1e6);
   const isPlausible = isGuessed ? isPlausibleNumber(ms, reading, unit.unit === "s") : isPlausibleStated(ms);
-  if (!isPlausible && !(rule.isLegacy && isGuessed && value >= 0)) return undefined;
+  if (!isPlausible) return undefined;
   const guess = isGuessed && unit.unit !== "ms" ? `was read as ${unit.name}` : undefined;
   if (typeof value === "bigint") return { nanos: value * unit.nanos, guess };
   // Below a microsecond, the fraction of a double is rounding noise.

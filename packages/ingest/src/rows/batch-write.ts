@@ -10,7 +10,6 @@ import {
   Pacer,
   type RingtideError,
   splitSeries,
-  supports,
 } from "@ringtide/common";
 import { type DeviceBlock, LAST_TICKS } from "@ringtide/engine";
 import {
@@ -162,7 +161,6 @@ export class BatchWrite {
     const { host, caller } = this.#parts;
     const { sessions, cluster } = caller.node;
     const byDevice = () => this.#writeByDevice(rows ?? this.#batch.devices.keys());
-    if (!supports(cluster.metaState, "rowBatches")) return byDevice();
     const batch = this.#batch.finish(rows);
     const isUsual =
       batch.timeRange.to <= LAST_TICKS[host.config.timestampPrecision] &&
@@ -254,8 +252,7 @@ export class BatchWrite {
 
   /** Asks to widen the INT64 series for which the devices have fractions. Returns true if any is no longer INT64. */
   async #widen(devices: readonly DeviceValues[]): Promise<boolean> {
-    const { data, metaState } = this.#parts.caller.node.cluster;
-    if (!supports(metaState, "widening")) return false;
+    const { data } = this.#parts.caller.node.cluster;
     const asked = new Map<string, readonly [DeviceValues, string]>();
     for (const values of devices)
       for (const name of values.fieldsToWiden()) {
@@ -281,7 +278,7 @@ export class BatchWrite {
     const blocks: DeviceBlock[] = [];
     const tablets: Part = { devices: [], what: { kind: "blocks", blocks } };
     const parts = [tablets];
-    // Nodes of release 0.4.0 take no more than this without blocks.
+    // Each batch must fit into a log entry.
     const maxBytes = Math.min(MAX_PLAIN_BYTES / 2, host.config.raftLogBufferSize / 8);
     const builder = new RowBuilder();
     let open: DeviceValues[] = [];

@@ -7,7 +7,6 @@ import {
   EXPORT_MODES,
   type ExportsReport,
   type ExportTask,
-  requireArchives,
   type TaskReport,
   withStore,
 } from "@ringtide/proto";
@@ -76,7 +75,6 @@ export const create: Command = {
     if (mode === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", "-m must be 0, 1 or 2: see --help");
     const before = await exportsOf(call);
     const isArchive = args["archive"] === true;
-    if (isArchive) requireArchives(before);
     if (typeof synctool === "string" && before.tools.every((tool) => tool.address !== synctool))
       note(`no SyncTool is registered at ${synctool}; the active SyncTool will run the task`);
     const order = { path: String(path), mode, destination: await wholeUrl(String(dest), before) };

@@ -27,7 +27,7 @@ const status: Command = {
   describe: "show subtasks and tasks; exits with 1 if a task has failed",
   run: async (call) => {
     const report = await exportsOf(call);
-    const { tasks, pausedArchives = [] } = report;
+    const { tasks, pausedArchives } = report;
     const json = { tasks, ...(pausedArchives.length > 0 && { pausedArchives }) };
     return { json, text: statusText(report), isBad: tasks.some(({ state }) => state === "FAILED") };
   },

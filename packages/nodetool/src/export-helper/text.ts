@@ -30,7 +30,7 @@ function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): str
   return `${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}${range}`;
 }
 
-export function statusText({ tasks, pausedArchives = [] }: ExportsReport): string {
+export function statusText({ tasks, pausedArchives }: ExportsReport): string {
   const paused = pausedArchives.flatMap((task) =>
     [
       `the archive ${task.destination} is waiting for export-parquet, which last ran at ${dateText(task.endedMs)}`,

@@ -46,10 +46,7 @@ export const COPY_COMMAND = v.variant("do", [
     centre: TEXT,
     /** The name of a file that could not be read. The node fetches an intact copy from another node. */
     damaged: v.exactOptional(TEXT),
-    /**
-     * Without it, the range has no device tags. A sync client of 0.5.0 would send them to any target, and in one that
-     * is being upgraded, only some replicas would pass them on to new series.
-     */
+    /** Must be true. It identifies a sync client or collector of 0.6.0 or later. */
     supportsDeviceTags: LENIENT_FLAG,
   }),
   /**
@@ -67,7 +64,10 @@ export const COPY_COMMAND = v.variant("do", [
   ),
   /** Announces the address of the node's collector. It is repeated every few seconds. Returns `Collecting`. */
   v.object({ do: v.literal("collect"), endpoint: TEXT }),
-  /** Returns `ExportTask`, if a SyncTool with this token is running and the task's creator is still authorized. */
+  /**
+   * Returns `ExportTask`, if a SyncTool with this token is running and the task's creator is still authorized.
+   * Only nodes of 0.6.0 read `supportsArchives`.
+   */
   v.object({
     do: v.literal("ticket"),
     token: TEXT,

@@ -158,9 +158,9 @@ export const OPERATOR_COMMANDS = {
     "MAINTAIN",
     v.object({
       isTrial: v.fallback(v.boolean(), true),
-      /** The nodes to fence. Default: the silent members of those groups. Nodes of 0.4 and earlier ignore it. */
+      /** The nodes to fence. Default: the silent members of those groups. */
       lost: v.exactOptional(listOf(POSITIVE_INTEGER, "node ids")),
-      /** Recreates groups without a surviving replica, empty. Nodes of 0.4 and earlier ignore it. */
+      /** Recreates groups without a surviving replica, empty. */
       acceptsLoss: LENIENT_FLAG,
     }),
     returns<ForceReport>(),

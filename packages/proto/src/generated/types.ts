@@ -114,9 +114,9 @@ export interface ExecuteHeader {
   readonly notes: readonly string[];
   /** If set, one batch with only the points follows. It is a block without times, whose columns are the times as INT64, the values as DOUBLE and, if any of these is NaN, a TEXT column with the values of those rows. A BOOLEAN is 0 or 1, and a DATE is a number such as 20261231. */
   readonly lastNames: LastNames | null;
-  /** Set in every result with rows, except by releases up to 0.3.0. */
+  /** Set in every result with rows. */
   readonly fallback: Fallback | null;
-  /** The losses that are known before the first row. Set in every result with rows, except by releases up to 0.5.0. */
+  /** The losses that are known before the first row. Set in every result with rows. */
   readonly losses: Losses | null;
 }
 export const ExecuteHeader: MessageType<ExecuteHeader> = messageType("ExecuteHeader", ringtide.v1["ExecuteHeader"] as never);
@@ -264,13 +264,13 @@ export const InsertResponses: MessageType<InsertResponses> = messageType("Insert
 export interface CancelRequest {
   readonly session: number;
   readonly statementId: number;
-  /** Asks for `node_state` instead of canceling, and needs no open session. Releases up to 0.4.0 ignore this field, so send a `statement_id` that is not in use. */
+  /** Asks for `node_state` instead of canceling, and needs no open session. */
   readonly isPing: boolean;
 }
 export const CancelRequest: MessageType<CancelRequest> = messageType("CancelRequest", ringtide.v1["CancelRequest"] as never);
 
 export interface CancelResponse {
-  /** The response to a ping: "ready", or why the client should prefer another node. "isolated": the node has reached no majority for 2 s. "disk-hung": its disk hangs. Releases up to 0.4.0 leave it empty. */
+  /** The response to a ping: "ready", or why the client should prefer another node. "isolated": the node has reached no majority for 2 s. "disk-hung": its disk hangs. */
   readonly nodeState: string;
 }
 export const CancelResponse: MessageType<CancelResponse> = messageType("CancelResponse", ringtide.v1["CancelResponse"] as never);
@@ -329,7 +329,7 @@ export interface SyncSums {
   readonly sum: string;
   /** The largest absolute value, which bounds the rounding error of `sum`. Empty if there is no sum. */
   readonly largest: string;
-  /** The time of the first point, in the cluster's timestamp precision. Release 0.3.0 leaves it empty. */
+  /** The time of the first point, in the cluster's timestamp precision. */
   readonly firstTime: string;
 }
 export const SyncSums: MessageType<SyncSums> = messageType("SyncSums", ringtide.v1["SyncSums"] as never);
@@ -672,7 +672,7 @@ export interface SyncGreeting {
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
 
 export interface SyncWelcome {
-  /** From version 2, chunks may contain guarded deletions, and series with their property changes. */
+  /** The version chosen from the client's range. A node of 0.6.0 names a lower one while its cluster version is below 6. */
   readonly protocol: number;
   readonly clusterUuid: string;
   readonly clusterName: string;
@@ -683,7 +683,7 @@ export interface SyncWelcome {
   readonly windowBytes: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
-  /** False if the node ignores `default_policies`. */
+  /** Always true. Sync clients of 0.6.0 warn without it. */
   readonly takesDefaultPolicies: boolean;
   /** Says which default policies were changed, and which were not copied. */
   readonly policyNotes: readonly string[];
@@ -719,7 +719,7 @@ export interface SyncRange {
   readonly targetPath: string;
   /** All splits of this group until its files were linked, and those of its ancestors. Once this range has started, data that was read from one of these groups before its split is rejected. */
   readonly splits: readonly SyncSplit[];
-  /** The newest protocol that the client supports. 0 means release 0.3.0, which does not limit deletions to visible rows. */
+  /** The newest protocol that the client supports. A range with a version below 4 is refused. */
   readonly protocol: number;
 }
 export const SyncRange: MessageType<SyncRange> = messageType("SyncRange", ringtide.v1["SyncRange"] as never);

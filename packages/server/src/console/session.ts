@@ -1,7 +1,7 @@
 /* What the console learns about its login. Every open tab polls this, so it does not depend on other nodes. */
 
 import type { EndpointAddresses, RunningCluster } from "@ringtide/cluster";
-import { type NodeId, sleep, supports, VERSION } from "@ringtide/common";
+import { type NodeId, sleep, VERSION } from "@ringtide/common";
 import type { ConsoleAddresses, ConsoleAlerts, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
@@ -13,7 +13,6 @@ const REFRESH_MS = 60_000;
 const RETRY_MS = 5000;
 /** How long the first response waits for the addresses, so that the page can offer the other nodes from the start. */
 const FIRST_WAIT_MS = 300;
-const ALERT_FEATURES = ["alertConditions", "alertManagement", "alertHistory"] as const;
 
 function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonitor: boolean): ConsoleAlerts {
   const mayCreate = sessions.may(principal, [{ privilege: "CREATE_CONTINUOUS_QUERY" }]);
@@ -23,7 +22,6 @@ function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonit
   return {
     mayCreate,
     mayDrop,
-    isUpgraded: ALERT_FEATURES.every((feature) => supports(cluster.metaState, feature)),
     isAnyFiring:
       mayMonitor &&
       cluster.metaState.alertRules.some(({ alert }) => alert.episodes.some(({ end }) => end === undefined)),

@@ -30,8 +30,6 @@ export async function ticket({ cluster }: Serving, request: CopyRequest<"ticket"
   const denial = denialOf(cluster, task);
   if (denial !== undefined) throw new RingtideError("NO_PERMISSION", denial);
   // An older collector would send deletions with their entire time range.
-  if (task.isArchive && request.supportsArchives !== true)
-    throw new RingtideError("UNSUPPORTED", "the task is an archive, and this collector is too old for it: upgrade it");
   if (!task.isArchive && request.keepsExpiredRows !== true && supports(cluster.metaState, "visibleExportDeletions"))
     throw new RingtideError(
       "UNSUPPORTED",

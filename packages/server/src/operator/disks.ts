@@ -12,8 +12,7 @@ export async function disksReport(cluster: RunningCluster, only?: NodeId): Promi
 }
 
 function nodeDisksOf(node: NodeId, status: NodeStatus | undefined): NodeDisks {
-  if (status?.disks === undefined)
-    return { node, unknown: status === undefined ? "down" : "earlier", disks: [], lost: [] };
+  if (status?.disks === undefined) return { node, unknown: "down", disks: [], lost: [] };
   const { disks, diskMove, diskMoveFailure, lostDisks = [] } = status;
   return {
     node,

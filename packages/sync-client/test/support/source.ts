@@ -132,16 +132,20 @@ export class Source {
     return part;
   }
 
+  /** The release that the node reports. */
+  version = "0.6.0";
+
   #source(): CopySource {
     return {
       clusterUuid: "edge-uuid",
       clusterName: "edge",
       precision: "ms",
       node: 1,
-      version: "0",
+      version: this.version,
       slotStrategy: SLOT_STRATEGY,
       encoderVersion: NEWEST_ENCODER_VERSION,
       storageGroups: this.storageGroups,
+      policies: [],
       isCurrent: true,
       feeds: this.feeds,
       groups: Array.from(this.groups.keys(), (group) => ({ group, leads: true })),

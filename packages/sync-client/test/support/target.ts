@@ -5,6 +5,7 @@ import {
   decodeMessage,
   encodeMessage,
   type Init,
+  SYNC_PROTOCOL,
   SYNC_SERVICE,
   SyncAnswer,
   type SyncChunk,
@@ -57,6 +58,9 @@ export class TargetServer {
     return server;
   }
 
+  /** The protocol of the next welcome. */
+  protocol: number = SYNC_PROTOCOL.max;
+
   get address() {
     return this.#listener.address;
   }
@@ -67,7 +71,7 @@ export class TargetServer {
     this.callers.push(caller);
     this.greet(greeting);
     return {
-      protocol: 2,
+      protocol: this.protocol,
       clusterUuid: this.clusterUuid,
       clusterName: "centre",
       maxChunkBytes: this.maxChunkBytes,

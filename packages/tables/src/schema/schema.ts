@@ -203,9 +203,6 @@ export class Schema {
     try {
       yield* measurementsIn(await execute(this.#options, `SHOW MEASUREMENT COLUMNS ${clauses}`, signal));
     } catch (error) {
-      // Nodes of earlier releases cannot parse the statement.
-      if (hasCode(error, "UNSUPPORTED", "SQL_SYNTAX"))
-        throw new SqlError(SqlState.systemError, "tables need cluster version 5: upgrade all nodes");
       if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID")) throw error;
     }
   }

@@ -22,7 +22,6 @@ export async function createDatabase(database: string, session: ImportSession): 
   try {
     await session.execute(sql`CREATE DATABASE ${sql.path(path)} WITH EXPIRE_SERIES=true`);
   } catch (error) {
-    if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "UNSUPPORTED", "SQL_SYNTAX", "SQL_SEMANTIC"))
-      throw error;
+    if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "SQL_SEMANTIC")) throw error;
   }
 }

@@ -68,8 +68,8 @@ export class SeriesTypes {
   }
 
   /**
-   * Yields the first column and the wanted ones. Yields nothing if the user may write but not read, if the name is
-   * valid only in tablets, or if the cluster does not support templates yet.
+   * Yields the first column and the wanted ones. Yields nothing if the user may write but not read, or if the name
+   * is valid only in tablets.
    */
   async *#rows(statement: () => Parameters<ImportSession["execute"]>[0], ...wanted: readonly string[]) {
     try {
@@ -78,17 +78,7 @@ export class SeriesTypes {
       const places = [0, ...wanted.map((name) => names.indexOf(name))];
       for await (const { values } of result) yield places.map((at) => values[at]);
     } catch (error) {
-      if (
-        !hasCode(
-          error,
-          "NO_PERMISSION",
-          "PATH_INVALID",
-          "PATH_NOT_FOUND",
-          "SQL_SYNTAX",
-          "UNSUPPORTED",
-          "TEMPLATE_NOT_FOUND",
-        )
-      )
+      if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID", "PATH_NOT_FOUND", "SQL_SYNTAX", "TEMPLATE_NOT_FOUND"))
         throw error;
     }
   }

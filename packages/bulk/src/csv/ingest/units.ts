@@ -1,5 +1,5 @@
 import { sql } from "@ringtide/client";
-import { counted, forEachConcurrently, hasCode, isTransient, listed, RingtideError } from "@ringtide/common";
+import { counted, forEachConcurrently, isTransient, listed, RingtideError } from "@ringtide/common";
 import type { ImportSession } from "../../import-session.ts";
 import type { Batch } from "./batch.ts";
 import { SeriesTypes } from "./series-types.ts";
@@ -67,7 +67,7 @@ export class Units {
       const statement = sql`ALTER TIMESERIES ${sql.path(path)} ADD ATTRIBUTES unit = ${unit}`;
       await this.#session.execute(statement, { signal: this.#signal });
     } catch (error) {
-      if (!(error instanceof RingtideError) || (isTransient(error) && !hasCode(error, "UNSUPPORTED"))) throw error;
+      if (!(error instanceof RingtideError) || isTransient(error)) throw error;
       this.#refused++;
       this.#refusal ??= error;
     }

@@ -29,12 +29,6 @@ function Matches({ words, subject }: { readonly words: readonly string[]; readon
   const counted = useRead(async (signal) => (hasMore ? await count(subject, signal) : 0), `${hasMore} ${subject}`);
   const matches = hasMore ? counted.data : items.length;
   const paths = items.map(({ path }) => path);
-  if (found.error?.code === "UNSUPPORTED")
-    return (
-      <Notice tone="info">
-        Words and tags can be searched once all nodes are upgraded. Until then, type a pattern such as root.**.temp*
-      </Notice>
-    );
   return (
     <Loaded of={found}>
       {({ notes = [] }) => (
