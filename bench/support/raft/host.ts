@@ -182,7 +182,6 @@ export class RaftHost {
       pace: this.#options,
       others: () => members.map(({ id }) => id).filter((id) => id !== self),
       isInLeaderSite: () => true,
-      allowsSparse: () => false,
       peers: this.#peers,
       transport: this.#transport,
       health: this.#health,

@@ -53,7 +53,13 @@ export {
   replicaIn,
 } from "./base/status.ts";
 export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
-export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
+export {
+  type ClusterVersion,
+  MIN_CLUSTER_VERSION,
+  MIN_ENCODER_VERSION,
+  MIN_RELEASE,
+  NEWEST_CLUSTER_VERSION,
+} from "./base/version.ts";
 export { newestReplica, voterSets, votingMembers } from "./base/voters.ts";
 export { requireWritable } from "./base/writable.ts";
 export { asClientError } from "./coordinator/client-error.ts";
@@ -99,7 +105,7 @@ export {
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
-export { type DashboardCommand, needsDashboardCharts, readDashboardCommand } from "./meta/dashboards.ts";
+export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
 export { MetaStore } from "./meta/meta-store.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { MAX_RULE_INSTANCES, type PendingChanges, type PendingInstance } from "./meta/pending-alerts.ts";

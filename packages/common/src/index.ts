@@ -11,7 +11,7 @@ export { AUTOGEN, databasePath, policyOfPath, splitBucket } from "./database-pat
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
 export { requireExactCopy } from "./exact-copy.ts";
-export { FEATURES, type Feature, supports, upgradeRequired } from "./features.ts";
+export { type Feature, supports, upgradeRequired } from "./features.ts";
 export { isForbiddenOnWindows } from "./file-names.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { listed } from "./listed.ts";

@@ -1,5 +1,4 @@
 import { RingtideError } from "./errors.ts";
-import { supports, upgradeRequired } from "./features.ts";
 
 /**
  * MurmurHash3_x86_32 (Austin Appleby, public domain) of the UTF-8 bytes of `text`. This is the slot hash of the
@@ -145,24 +144,18 @@ const PATTERN_NODES = new RegExp(PATTERN_NODE, "gu");
 
 /** The longest path in UTF-16 units. */
 export const MAX_PATH_LENGTH = 16_384;
-/** The limit for storage groups, and before cluster version 5 for all paths. */
+/** The limit for storage groups. */
 export const SHORT_PATH_LENGTH = 1024;
 /** Queries append wildcards such as `.**.*!` to a path, also to the longest. */
 const PATTERN_ROOM = 16;
 /** Lookups by prefix take time in proportion to the depth of a path times its length. */
 const MAX_PATH_NODES = 2048;
 
-/** The longest path that all members of a cluster accept. */
-export function maxPathLengthOf(cluster: { readonly clusterVersion?: number }): number {
-  return supports(cluster, "longPaths") ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
-}
-
-export function pathTooLongError(path: string, maxLength = MAX_PATH_LENGTH): RingtideError {
+export function pathTooLongError(path: string): RingtideError {
   const shown = `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed();
-  const until = maxLength < MAX_PATH_LENGTH ? " until all nodes have version 0.5.0 and none holds the upgrade" : "";
   return new RingtideError(
     "PATH_INVALID",
-    `the path ${shown} has ${path.length} characters, and the limit is ${maxLength}${until}: use fewer or shorter names`,
+    `the path ${shown} has ${path.length} characters, and the limit is ${MAX_PATH_LENGTH}: use fewer or shorter names`,
   );
 }
 
@@ -216,17 +209,6 @@ export function withoutNeedlessQuotes(path: string): string {
     const name = nameOfNode(node);
     return isNode(name) && !name.startsWith('"') && name !== "root" ? name : node;
   });
-}
-
-/** Rejects names that some members of a cluster at this version cannot parse. */
-export function requireKnownNames(clusterVersion: number, paths: () => readonly string[]): void {
-  if (supports({ clusterVersion }, "longPaths")) return;
-  const takesAnyName = supports({ clusterVersion }, "anyName");
-  for (const path of paths()) {
-    if (path.length > SHORT_PATH_LENGTH) throw pathTooLongError(path, SHORT_PATH_LENGTH);
-    if (!takesAnyName && (path.includes('""') || path.includes("\\")))
-      throw upgradeRequired("anyName", `${path}: such a name can be used`);
-  }
 }
 
 /** `root.sg.d1.s1` → device `root.sg.d1`, measurement `s1`. */
@@ -301,24 +283,14 @@ export class PathPattern {
     return text.startsWith(IGNORES_QUOTES) ? new PathPattern(text.slice(1)) : new PathPattern(text, false);
   }
 
-  /** The form in which deletions are logged, listed and previewed. Call `forCluster` first. */
+  /** The form in which deletions are logged, listed and previewed. */
   get loggedText(): string {
     return this.ignoresQuotes && this.hasPartialNames ? IGNORES_QUOTES + this.text : this.text;
-  }
-
-  /** Returns the pattern with a rule for quotes that all members of the cluster can apply. */
-  forCluster(cluster: { readonly clusterVersion?: number }): PathPattern {
-    return supports(cluster, "quotedNames") ? this : new PathPattern(this.text, false);
   }
 
   /** The pattern without the `!` suffix, for messages. */
   get path(): string {
     return this.nodes.join(".");
-  }
-
-  /** True if the pattern uses syntax that nodes of release 0.1.0 do not support. */
-  get isNewer(): boolean {
-    return this.hasFixedDepth || this.hasPartialNames;
   }
 
   /** True if a node of the pattern, such as `d*`, matches only some names. */

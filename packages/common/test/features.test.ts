@@ -1,32 +1,16 @@
 import { expect, it } from "vitest";
-import { FEATURES } from "../src/features.ts";
+import { VERSION_OF_FEATURE } from "../src/features.ts";
 
-/** The features of each released cluster version. A release adds its version here. */
-const RELEASED = {
-  1: "",
-  2: `
-    plan users writtenRows nestedSeries newestWriteRules agreedExpiry partialWildcards exactDepth namedColumns
-    numberedSeries calendarDays outerWindows`,
-  3: `
-    renewedCredentials hiddenSeries ttlBelow splitSlots anyName exactLines computedFilters lastPassing lastNames
-    followerConfirmedReads newFills laterAggregates countedBlocks feeds sources stateDigests contentDigests replacedFiles
-    exports backups plainRows mode ttlOfPaths nodeQueries seriesProperties continuousQueries laterTypes templates`,
-  4: `
-    continuousOutput syncedChanges rowsAsBlocks nestedTemplates streamedDevices pathTags tagSets usage searchTerms
-    seriesExpiry resumedReads severalDisks sizeSplits wildcardTypes`,
-  5: `
-    lostNodes deadNodes linkReports sparseHeartbeats batchedReads leaderSites weights metaVoters longPaths wholeNames
-    influxContinuousQueries alerts damagedSnapshots mqttRules dashboards skippedSeries rowBatches widening heldValues
-    influxqlReads localTime retentionPolicies deletions emptiedDevices databaseGrants archives tables`,
-  6: `
-    swappedAddresses continuousHistory meters echoedPings correctedBackupTimes fleetComparisons queryFindings heldGaps
-    mqttEvents keyedTargets quotedNames composedClauses limitedSeries numericWidening deletedRows policyDefaults
-    deviceTags matchedSeries deletionOwners alertBlindSpots checkedDrops alertHistory alertManagement alertConditions
-    dashboardCharts shortenedProbations`,
-};
+const NEWEST_RELEASED_VERSION = 6;
 
-it.each(Object.entries(RELEASED))("cluster version %s is released, and keeps its features", (version, released) => {
-  const features = Object.entries(FEATURES).flatMap(([name, since]) => (since === Number(version) ? [name] : []));
+it("the released cluster versions keep their features", () => {
+  const released = Object.entries(VERSION_OF_FEATURE).filter(([, since]) => since <= NEWEST_RELEASED_VERSION);
   const advice = "released nodes do not know a new feature: give it the next cluster version";
-  expect(new Set(features), advice).toEqual(new Set(released.match(/\w+/g)));
+  expect(Object.fromEntries(released), advice).toEqual({
+    syncedChanges: 4,
+    policyDefaults: 6,
+    deletionOwners: 6,
+    alertHistory: 6,
+    alertManagement: 6,
+  });
 });

@@ -10,7 +10,6 @@ import type {
   ImportCommand,
   ImportItem,
   NumberRules,
-  WriteRules,
   WrittenRow,
 } from "./writes.ts";
 
@@ -42,8 +41,6 @@ export interface CheckedWrite {
   readonly numbers: NumberRules;
   /** True when the devices that `rows` create are aligned. */
   readonly isAligned?: boolean;
-  /** True when a block contains a BLOB column, which nodes of earlier releases cannot store. */
-  readonly hasBlobs?: boolean;
   /** The devices and time ranges of all rows that have times. */
   readonly spans: readonly DeviceSpan[];
   /** Paths of the series that the write would create under the current schema, or of their devices. */
@@ -305,12 +302,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    * run all steps, and may yield between them. Pass `isCurrent` (default: true) if this replica has applied all
    * acknowledged entries: value types are then checked too. `apply` checks them again.
    */
-  check(
-    payload: Uint8Array,
-    isCurrent?: boolean,
-    rules?: WriteRules,
-    maxPathLength?: number,
-  ): Iterable<void, CheckedWrite>;
+  check(payload: Uint8Array, isCurrent?: boolean): Iterable<void, CheckedWrite>;
   /**
    * False for a duplicate: the request already has an outcome, so it has no effect whatever its payload. Considers only
    * entries that this replica has applied.

@@ -21,7 +21,6 @@ import type {
   SlotRun,
   SnapshotManifest,
   StateDigest,
-  WriteRules,
 } from "./api.ts";
 import { applyCommand } from "./commands/apply.ts";
 import { checkPayload } from "./commands/check.ts";
@@ -261,16 +260,11 @@ export class Engine implements ReplicaStorage {
     return this.#flusher.queue.find(({ oldestIndex }) => oldestIndex > 0)?.oldestIndex ?? this.#oldestIndex;
   }
 
-  check(
-    payload: Uint8Array,
-    isCurrent = true,
-    rules: WriteRules = "newest",
-    maxPathLength?: number,
-  ): Iterable<void, CheckedWrite> {
+  check(payload: Uint8Array, isCurrent = true): Iterable<void, CheckedWrite> {
     const { maxEntryBytes, timeLimit } = this.#options;
     // A lagging replica may not have seen the last change range yet.
     const checkOrigin = (command: ImportCommand) => isCurrent && this.missingOf(command);
-    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, maxPathLength, isNew: this.isNew, checkOrigin };
+    const checks = { maxEntryBytes, timeLimit, isCurrent, isNew: this.isNew, checkOrigin };
     return checkPayload(payload, this.#state.schema, checks);
   }
 

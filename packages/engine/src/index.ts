@@ -18,7 +18,6 @@ export {
   removesEmpty,
   withVisibleRows,
 } from "./commands/commands.ts";
-export { isExtended } from "./commands/definitions.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";
 export { idRunsOf, isInRuns } from "./commands/id-runs.ts";
 export {
@@ -32,7 +31,7 @@ export {
 } from "./commands/import.ts";
 export { conflictsOf } from "./commands/merge-series.ts";
 export { alteredByDevice } from "./commands/properties.ts";
-export { blockOfRow, insertedNames } from "./commands/row-blocks.ts";
+export { insertedNames } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
 export { batchOfRows } from "./commands/statement-rows.ts";
 export { fitRows, newType } from "./commands/values.ts";

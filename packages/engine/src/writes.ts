@@ -286,8 +286,6 @@ export interface SharedInserts {
 export interface InsertBatchCommand extends Insert {
   readonly kind: "insertBatch";
   readonly batch: RowBatch;
-  /** The same rows, if the entry has the format of cluster version 4. */
-  readonly plainRows?: readonly PlainRow[] | undefined;
 }
 
 /** The shared entry of cluster versions 3 and 4, which creates no series. This release only applies it. */
@@ -346,13 +344,6 @@ export interface DecodedCommand {
   /** Present when the group must record the command's changes for sync. Empty unless the command deletes. */
   readonly visible?: VisibleRows;
 }
-
-/**
- * The rules for accepting a write and converting its values. "first release" applies while nodes of the first release
- * may be members, so that the result does not depend on which node leads. Rows from `encodeWrittenRows`, which only
- * later releases send, always follow the newest rules.
- */
-export type WriteRules = "first release" | "newest";
 
 /** A write as a leader receives it: a command whose single rows still have to be prepared for the log. */
 export type Write =

@@ -51,36 +51,28 @@ function write(host: Host, command: Command) {
   return host.append(payload);
 }
 
-it.each(seeds(2))(
-  "a batch in either format has the outcomes, series and files of its blocks, seed %i",
-  async (seed) => {
-    const random = new SeededRandom(seed);
-    const [unencoded, encoded] = [await start(), await start()];
-    const accepted = new Set<boolean | undefined>();
-    for (let i = 0; i < 120; i++) {
-      const rows = Array.from({ length: 1 + random.below(4) }, () => randomRow(random, i >> 2));
-      const batch = RowBuilder.batchOf(rows);
-      const blocks = rows.map((_, row) => blockOfRow(batch, row, 2));
-      const outcome = write(unencoded, { kind: "insertBatch", batch, plainRows: i % 2 === 0 ? rows : undefined });
-      expect(outcome).toEqual(write(encoded, { kind: "insertBlocks", blocks }));
-      accepted.add(outcome?.ok);
-    }
-    expect(accepted).toEqual(new Set([true, false]));
-    await unencoded.flushMemtable();
-    await encoded.flushMemtable();
-    expect(unencoded.engine.files().map(({ digest }) => digest)).toEqual([encoded.engine.files()[0]?.digest]);
-    expect(unencoded.engine.stateDigests).toEqual(encoded.engine.stateDigests);
-  },
-);
+it.each(seeds(2))("a batch has the outcomes, series and files of its blocks, seed %i", async (seed) => {
+  const random = new SeededRandom(seed);
+  const [unencoded, encoded] = [await start(), await start()];
+  const accepted = new Set<boolean | undefined>();
+  for (let i = 0; i < 120; i++) {
+    const rows = Array.from({ length: 1 + random.below(4) }, () => randomRow(random, i >> 2));
+    const batch = RowBuilder.batchOf(rows);
+    const blocks = rows.map((_, row) => blockOfRow(batch, row, 2));
+    const outcome = write(unencoded, { kind: "insertBatch", batch });
+    expect(outcome).toEqual(write(encoded, { kind: "insertBlocks", blocks }));
+    accepted.add(outcome?.ok);
+  }
+  expect(accepted).toEqual(new Set([true, false]));
+  await unencoded.flushMemtable();
+  await encoded.flushMemtable();
+  expect(unencoded.engine.files().map(({ digest }) => digest)).toEqual([encoded.engine.files()[0]?.digest]);
+  expect(unencoded.engine.stateDigests).toEqual(encoded.engine.stateDigests);
+});
 
 const ROW = rowOf("root.sg.d", 1n, new Map([["alias", [DataType.DOUBLE, 1.5]]]));
 
 const BATCH = RowBuilder.batchOf([ROW]);
-
-it("a batch has the command kind of release 0.4.0 if it carries plain rows", () => {
-  expect(encodeCommand(undefined, { kind: "insertBatch", batch: BATCH, plainRows: BATCH.toPlainRows() })[2]).toBe(23);
-  expect(encodeCommand(undefined, { kind: "insertBatch", batch: BATCH })[2]).toBe(24);
-});
 
 it("aliases in unencoded rows are resolved", async () => {
   const host = await start();

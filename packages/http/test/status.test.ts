@@ -1,4 +1,4 @@
-import { ERRORS, type ErrorCode, RingtideError, requireKnownNames, upgradeRequired } from "@ringtide/common";
+import { ERRORS, type ErrorCode, RingtideError, upgradeRequired } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import { expect, it } from "vitest";
 
@@ -15,16 +15,11 @@ it("never answers 4xx for a failure that may pass, nor 5xx for wrong input", () 
   expect([status("UNAUTHENTICATED"), status("NO_PERMISSION")]).toEqual([401, 403]);
 });
 
-it("answers 503 for a name that only a rolling upgrade holds back", async () => {
-  const refused = async () => requireKnownNames(1, () => ['root.a."b""c".s']);
-  expect(await refused().catch(statusOf)).toBe(503);
-});
-
-it.each([undefined, "node 2 runs 0.5.0"])(
+it.each([undefined, "node 2 runs 0.6.0"])(
   "answers 503 for a missing feature, by its details or its text (%s)",
   (why) => {
-    const { code, message, details } = upgradeRequired("exports", "rows can be exported", why);
-    expect(details).toEqual({ feature: "exports" });
+    const { code, message, details } = upgradeRequired("deletedRuns", "runs can be deleted", why);
+    expect(details).toEqual({ feature: "deletedRuns" });
     expect(statusOf(new RingtideError(code, "another text", { details }))).toBe(503);
     expect(statusOf(new RingtideError(code, message))).toBe(503);
     expect(status(code)).toBe(400);

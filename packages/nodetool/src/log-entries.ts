@@ -1,10 +1,10 @@
 import { decodeMetaCommand, type MetaCommand } from "@ringtide/cluster";
 import { groupName, META_GROUP, printable } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
-import { blockOfRow, type Command, type DeviceBlock, decodeCommand } from "@ringtide/engine";
+import { type Command, type DeviceBlock, decodeCommand } from "@ringtide/engine";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import { type DecodedEntry, readLogDirectory } from "@ringtide/raftlog";
-import { NEWEST_ENCODER_VERSION, openBlock, RowBatch, type RowLayout, typeName } from "@ringtide/tsfile";
+import { openBlock, RowBatch, type RowLayout, typeName } from "@ringtide/tsfile";
 import { countText } from "./text.ts";
 
 export interface LogEntriesOptions {
@@ -41,11 +41,7 @@ function lineOf({ group, entry }: DecodedEntry, { isDetailed, isJson }: LogEntri
 function commandOf(group: number, { kind, payload }: Entry): Command | MetaCommand | undefined {
   if (kind !== EntryKind.PHYSICAL_PLAN) return undefined;
   if (group === META_GROUP) return decodeMetaCommand(payload).command;
-  const { command } = decodeCommand(payload);
-  if (command.kind !== "insertBatch" || command.plainRows === undefined) return command;
-  // Release 0.4.0 wrote this entry, and shows it as blocks.
-  const blocks = command.plainRows.map((_, row) => blockOfRow(command.batch, row, NEWEST_ENCODER_VERSION));
-  return { kind: "insertBlocks", blocks, ...(command.isAligned === true && { isAligned: true }) };
+  return decodeCommand(payload).command;
 }
 
 function summaryOf(command: Command | MetaCommand): string {

@@ -1,4 +1,4 @@
-import { addressText, RingtideError, supports, upgradeRequired, utf8Text } from "@ringtide/common";
+import { addressText, RingtideError, utf8Text } from "@ringtide/common";
 import {
   BackupBytes,
   type BackupCommand,
@@ -26,9 +26,6 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
   const act = async () => {
     if ((fields["clusterUuid"] ?? cluster.record.clusterUuid) !== cluster.record.clusterUuid)
       throw new RingtideError("CLUSTER_MISMATCH", "this node is not in the cluster on which the backup started");
-    // A node that has just started may not know yet that all nodes were upgraded.
-    if (!supports(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
-    if (!supports(cluster.metaState, "backups")) throw upgradeRequired("backups", "backups can be made");
     return (await execute(serving, parseFields(BACKUP_COMMAND, fields))) ?? {};
   };
   // These commands are audited: a plan contains all password hashes, and hard links give access to all rows.
@@ -63,7 +60,7 @@ async function recordBackup({ cluster }: Serving, backup: LastBackup): Promise<v
   // A time in the future would suppress the warning about overdue backups.
   const beganMs = Math.min(backup.beganMs, nowMs);
   const lastMs = cluster.metaState.backups.last?.beganMs ?? 0;
-  const isCorrection = lastMs > nowMs && supports(cluster.metaState, "correctedBackupTimes");
+  const isCorrection = lastMs > nowMs;
   await cluster.coordinator.writeMeta(undefined, {
     kind: "noteBackup",
     beganMs,

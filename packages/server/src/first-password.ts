@@ -1,5 +1,5 @@
 import { ROOT_USER, type RunningCluster } from "@ringtide/cluster";
-import { asRingtideError, CLUSTER_SESSION, type RequestId, sleep, supports, unlessAborted } from "@ringtide/common";
+import { asRingtideError, CLUSTER_SESSION, type RequestId, sleep, unlessAborted } from "@ringtide/common";
 import type { NodeOptions } from "./node-options.ts";
 import type { Readiness } from "./readiness.ts";
 
@@ -35,14 +35,9 @@ export async function setFirstPassword(
       // This node may be behind: root may already have a password.
       await unlessAborted(coordinator.confirmMeta(), signal);
       if (!metaState.access.isOpen) break;
-      if (supports(metaState, "users")) {
-        const credential = await passwords.credentialOf(firstPassword());
-        await unlessAborted(
-          coordinator.writeMeta(ONCE, { kind: "setCredential", user: ROOT_USER, credential }),
-          signal,
-        );
-        if (metaState.access.credentialOf(ROOT_USER) === credential) logger.info("first password for root set");
-      } else waits("which needs all nodes to run a version that supports users");
+      const credential = await passwords.credentialOf(firstPassword());
+      await unlessAborted(coordinator.writeMeta(ONCE, { kind: "setCredential", user: ROOT_USER, credential }), signal);
+      if (metaState.access.credentialOf(ROOT_USER) === credential) logger.info("first password for root set");
     } catch (error) {
       signal.throwIfAborted();
       const { spec, message } = asRingtideError(error);

@@ -60,12 +60,6 @@ export class Node {
       await names.until(bindHostOf(config));
       await endpoints.open("early");
       await names.until(config.clusterRpcIp);
-      const onWait: ClusterOptions["onWait"] = async (wait) => {
-        readiness.waitsFor(wait);
-        await endpoints.open("clients");
-        await names.unresolvedOf(wait.missing);
-      };
-      const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
       const reports = {
         endpointAddresses: () => endpoints.addresses,
         endpointsStatus: () => endpoints.status,
@@ -73,13 +67,18 @@ export class Node {
         alertReceivers: () => receivers.status(),
       };
       node = await ClusterNode.start(
-        { ...clusterOptions({ ...options, scans }, queryMemory), onWait, unresolvedOf, ...reports },
+        {
+          ...clusterOptions({ ...options, scans }, queryMemory),
+          ...waitReports(readiness, endpoints, names),
+          ...reports,
+        },
         signal,
       );
       const { cluster } = node;
       cluster.whileRunning({ tick: () => endpoints.activity.tick(() => cluster.localStatus().diskFreeBytes) });
       names.end();
       readiness.waitsFor(undefined);
+      readiness.waitsBecause(undefined);
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
       sessions = openSessions(options, cluster, receivers, endpoints, await options.issueOwnerKey?.());
@@ -104,6 +103,27 @@ export class Node {
   close(): Promise<void> {
     return this.#stop();
   }
+}
+
+/** While the start waits for other nodes, the client ports are open, so that nodetool can show the reason. */
+function waitReports(
+  readiness: Readiness,
+  endpoints: Endpoints,
+  names: NameWait,
+): Required<Pick<ClusterOptions, "onWait" | "onVersionWait" | "unresolvedOf">> {
+  return {
+    async onWait(wait) {
+      readiness.waitsFor(wait);
+      await endpoints.open("clients");
+      await names.unresolvedOf(wait.missing);
+    },
+    async onVersionWait(reason) {
+      readiness.waitsFor(undefined);
+      readiness.waitsBecause(reason);
+      await endpoints.open("clients");
+    },
+    unresolvedOf: (seeds) => names.unresolvedOf(seeds),
+  };
 }
 
 function openReceivers({ config, ports, http, mailer, receivers }: NodeOptions, nowMs: () => number): NodeReceivers {

@@ -1,5 +1,5 @@
 import { type ClusterApi, requireWritable, type Written } from "@ringtide/cluster";
-import { RingtideError, supports } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import type { ImportCommand, ImportItem } from "@ringtide/engine";
 import { typeChangeFor } from "@ringtide/tsfile";
 import type { Guard } from "./access/guard.ts";
@@ -63,11 +63,6 @@ export async function takeImport(
     const paths = command.items.flatMap((item) =>
       item.kind === "series" && item.widenedFrom !== undefined ? item.path : [],
     );
-    if (paths.length > 0 && !supports(cluster.metaState, "widening"))
-      throw new RingtideError(
-        "OVERLOADED",
-        "this node has not yet learned that all nodes support sync protocol 3: retry",
-      );
     if (paths.length > 0 && source !== undefined) await cluster.data.widen({ paths, onlyInferred: false });
     if (deletes) await cluster.deletions.listSynced(command, principal.name);
     const sender = { protocol: "sync", ...(signal && { abandoned: () => signal }) } as const;

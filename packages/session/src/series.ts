@@ -1,13 +1,5 @@
-import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
-import {
-  type BrokenRule,
-  hasCode,
-  PathPattern,
-  type RequestId,
-  RingtideError,
-  splitSeries,
-  supports,
-} from "@ringtide/common";
+import type { ClusterApi, Written } from "@ringtide/cluster";
+import { type BrokenRule, hasCode, PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
@@ -29,12 +21,7 @@ export async function createSeries(
   isAligned: boolean,
 ): Promise<Written & { readonly notes?: readonly string[] }> {
   const wanted = statements.map(definitionOf);
-  if (wanted.some(({ alias, tags, attributes }) => (alias ?? tags ?? attributes) !== undefined))
-    await requireProperties(cluster);
-  // Releases without `seriesProperties` accept ALIGNED and series settings such as LOSS=SDT, but do not store them.
-  // Drop them here too until every node supports that feature.
-  const keepsWords = supports(cluster.metaState, "seriesProperties");
-  const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
+  const series = wanted.map((one) => ({ ...one, isAligned }));
   const written = await cluster.data.write({ kind: "series", series }, request);
   const isPlain = wanted.every((one) => (one.alias ?? one.tags ?? one.attributes ?? one.settings) === undefined);
   const note = isPlain && !isAligned ? noteOnExpiry(cluster, statements[0]?.path ?? "") : undefined;
@@ -56,7 +43,6 @@ export async function alterSeries(
   { path, alteration }: AlterTimeseriesStatement,
   aliasesCount: boolean,
 ): Promise<Written> {
-  await requireProperties(cluster);
   const write = { kind: "alterSeries", path, alteration: alterationOf(alteration), aliasesCount } as const;
   return cluster.data.write(write, request).catch((error: unknown) => {
     const isOfSeries =
@@ -109,10 +95,6 @@ export async function widenSeries(
     affected: doubles,
     notes: others === 0 ? [] : [`skipped ${others} series whose type is ${OTHER_TYPES[change]}`],
   };
-}
-
-function requireProperties(cluster: ClusterApi): Promise<void> {
-  return requireFeature(cluster, "seriesProperties", "series can have aliases, tags and attributes");
 }
 
 function alterationOf(written: WrittenAlteration): Alteration {

@@ -1,4 +1,4 @@
-import { type ClusterApi, requireFeature, type StorageGroupCommand } from "@ringtide/cluster";
+import type { ClusterApi, StorageGroupCommand } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   hasCode,
@@ -9,7 +9,6 @@ import {
   RingtideError,
   sleep,
   splitPath,
-  supports,
   type Ttl,
   ttlsFor,
   ttlsNear,
@@ -48,35 +47,30 @@ export class StorageGroupStatements {
     request: RequestId | undefined,
     { kind: _, path, ...change }: StatementOf<"createStorageGroup">,
   ): Promise<number> {
-    await this.#requireSeriesExpiry(change);
-    if (change.settings !== undefined) await requireFeature(this.#cluster, "ttlOfPaths", "databases can have settings");
-    const isTtlChosen = change.ttlMs !== undefined && supports(this.#cluster.metaState, "ttlOfPaths");
+    const isTtlChosen = change.ttlMs !== undefined;
     return this.#cluster.data.createStorageGroup(path, request, { ...change, ...(isTtlChosen && { isTtlChosen }) });
   }
 
   async alter(deleter: Deleter, statement: StatementOf<"alterStorageGroup">): Promise<number> {
-    await this.#requireSeriesExpiry(statement);
-    await requireFeature(this.#cluster, "ttlOfPaths", "databases can be altered");
     return deleter.change({ ...statement, kind: "alterStorageGroup" });
   }
 
   async createPolicy(request: RequestId | undefined, change: PolicyChange): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const redirects = change.isDefault && metaState.policies.pathOf(policyOfPath(change.path).database) !== change.path;
-    const { affected } = await coordinator.writeMeta(request, await this.#policyCommand(change));
+    const { affected } = await coordinator.writeMeta(request, this.#policyCommand(change));
     // Otherwise a node that lags learns of the policy when it tries to create the storage group for a write.
     if (redirects) await this.#inForce("the retention policy was created");
     return affected;
   }
 
   async alterPolicy(deleter: Deleter, change: PolicyChange): Promise<number> {
-    const affected = await deleter.change(await this.#policyCommand(change));
+    const affected = await deleter.change(this.#policyCommand(change));
     await this.#inForce("the retention policy was changed");
     return affected;
   }
 
-  async #policyCommand(change: PolicyChange): Promise<StorageGroupCommand> {
-    await requireFeature(this.#cluster, "retentionPolicies", "retention policies can be changed");
+  #policyCommand(change: PolicyChange): StorageGroupCommand {
     return { kind: "setPolicy", ...change, defaultTtlMs: this.#cluster.expiry.defaultTtlMs };
   }
 
@@ -86,11 +80,6 @@ export class StorageGroupStatements {
     if (metaState.members.length === 1) return;
     await coordinator.catchUpMetaForWrite();
     await knownEverywhere(this.#cluster, metaState.appliedIndex, done);
-  }
-
-  async #requireSeriesExpiry({ settings }: Pick<StatementOf<"alterStorageGroup">, "settings">): Promise<void> {
-    if (settings?.["EXPIRE_SERIES"] !== undefined)
-      await requireFeature(this.#cluster, "seriesExpiry", "series can expire");
   }
 
   /** Says why EXPIRE_SERIES has no effect on a storage group, if it has none. */
@@ -116,12 +105,9 @@ export class StorageGroupStatements {
   }
 
   async #writeTtl(deleter: Deleter, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
-    const { metaState } = this.#cluster;
     const ttl = ttlMs === undefined ? {} : { ttlMs };
-    if (reach !== "storage groups" && (await this.#takesAnyPath(path, reach === "all")))
-      return deleter.change({ kind: "setTtlOfPath", path, reach, ...ttl });
-    const below = supports(metaState, "ttlBelow") && { reachesBelow: true };
-    return deleter.change({ kind: "setTtl", path, ...ttl, ...below });
+    if (reach !== "storage groups") return deleter.change({ kind: "setTtlOfPath", path, reach, ...ttl });
+    return deleter.change({ kind: "setTtl", path, ...ttl, reachesBelow: true });
   }
 
   /** Runs a statement that changes a TTL, and adds notes on which rows now expire or why the TTL has no effect. */
@@ -149,20 +135,6 @@ export class StorageGroupStatements {
   }
 
   /**
-   * True if all nodes support a TTL on any path. Otherwise returns false if the old command can handle this path, and
-   * throws UNSUPPORTED if it cannot.
-   */
-  async #takesAnyPath(path: string, needsStorageGroup: boolean): Promise<boolean> {
-    const { metaState, coordinator } = this.#cluster;
-    if (!supports(metaState, "ttlOfPaths")) await coordinator.catchUpMetaForWrite();
-    if (supports(metaState, "ttlOfPaths")) return true;
-    const group = metaState.storageGroupOf(path);
-    if (group === path || (group === undefined && needsStorageGroup)) return false;
-    await requireFeature(this.#cluster, "ttlOfPaths", "paths other than databases can have a TTL");
-    return true;
-  }
-
-  /**
    * Implements SHOW TTL: the visible storage groups with their effective TTLs, and other paths that have a TTL. `paths`
    * (wildcards allowed) restricts the result to those at or below them.
    */
@@ -172,7 +144,7 @@ export class StorageGroupStatements {
     view: View | undefined,
   ): ResultSet {
     const { metaState } = this.#cluster;
-    const patterns = paths?.map(({ text }) => new PathPattern(text.replace(/\.\*\*$/, "")).forCluster(metaState));
+    const patterns = paths?.map(({ text }) => new PathPattern(text.replace(/\.\*\*$/, "")));
     const tops = Array.from(new Set(patterns?.map(({ prefixPath }) => prefixPath) ?? ["root"]));
     const ttls = tops.flatMap((top) => ttlsNear(metaState.ttls, top));
     const storageGroups = tops.flatMap((top) => metaState.storageGroupsNear(top));
@@ -211,14 +183,14 @@ export class StorageGroupStatements {
     const patterns = patternsOf(paths, dialect);
     await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
     const matched = new Set<string>();
-    for (const pattern of patterns.map((one) => one.forCluster(metaState))) {
+    for (const pattern of patterns) {
       const found = metaState.storageGroupsNear(pattern.prefixPath).filter((name) => pattern.matches(splitPath(name)));
       if (found.length === 0 && !deleter.origin.request.retry)
         throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a database`);
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
-    const hasOwner = owner !== undefined && supports(metaState, "retentionPolicies");
+    const hasOwner = owner !== undefined;
     const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names, ...(hasOwner && { owner }) });
     await this.#dropsDone(names);
     if (hasOwner) await this.#inForce("the databases were deleted");

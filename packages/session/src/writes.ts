@@ -1,5 +1,5 @@
 import type { ClusterApi, Written } from "@ringtide/cluster";
-import { PathPattern, type RequestId, RingtideError, supports } from "@ringtide/common";
+import { PathPattern, type RequestId, RingtideError } from "@ringtide/common";
 import type { SeriesFilter, WrittenRow } from "@ringtide/engine";
 import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
@@ -72,8 +72,7 @@ export class Writes {
     const to = statement.to === undefined ? MAX_TIME : fixTime(statement.to, now);
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
-    const { aliasesCount, filter } = statement;
-    const removesEmpty = statement.removesEmpty && supports(this.#cluster.metaState, "emptiedDevices");
+    const { aliasesCount, filter, removesEmpty } = statement;
     const affected = await deleter.delete(
       { kind: "points", patterns, from, to, aliasesCount, filter, removesEmpty },
       () => refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),

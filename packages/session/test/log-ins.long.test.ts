@@ -1,6 +1,6 @@
 import { scryptSync } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import { Access, type AccessCommand, type ClusterVersion, type MetaCommand, type Served } from "@ringtide/cluster";
+import { Access, type AccessCommand, type MetaCommand, type Served } from "@ringtide/cluster";
 import type { Clock, Passwords } from "@ringtide/common";
 import { scryptPasswords, systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
@@ -25,7 +25,7 @@ function clusterWith(
 ): LogInOptions["cluster"] {
   return {
     metaFreshness: NEVER_AWAY,
-    metaState: { access, clusterVersion: 2 },
+    metaState: { access },
     coordinator: { catchUpMetaForWrite, writeMeta: () => expect.unreachable() },
   };
 }
@@ -213,16 +213,13 @@ it("a login upgrades an old credential to the stronger form, and nobody has to l
       return { index: 1, affected: 1 };
     },
   };
-  const metaState: { readonly access: Access; clusterVersion: ClusterVersion } = { access, clusterVersion: 2 };
-  const cluster = { metaState, coordinator, metaFreshness: NEVER_AWAY };
+  const cluster = { metaState: { access }, coordinator, metaFreshness: NEVER_AWAY };
   const audit = () => undefined;
   const logIns = new LogIns({ cluster, clock: systemClock, passwords: scryptPasswords, audit, ownerKey: undefined });
   const as = (password: string) => logIns.logIn({ user: "ann", password, from: "10.0.0.1:5000", endpoint: "client" });
-  const early = await as("secret");
-  expect(access.credentialOf("ann")).toBe(before); // nodes of 0.2.0 do not know the command
-  metaState.clusterVersion = 3;
   await expect(as("wrong")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   expect(commands).toEqual([]);
+  const early = await as("secret");
   const late = await as("secret");
   expect(access.credentialOf("ann")).toMatch(/^scrypt\$16384\$8\$5\$/);
   const rights = new Rights({ cluster, audit });

@@ -1,18 +1,18 @@
-import { Access, type ClusterVersion } from "@ringtide/cluster";
+import { Access } from "@ringtide/cluster";
 import { parse } from "@ringtide/sql";
 import { expect, it } from "vitest";
 import { Rights } from "../src/access/rights.ts";
 import { needsOf } from "../src/statements.ts";
 
 /** The privileges of ann, who may read some paths, in a cluster of the given version. */
-function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {
+function rightsIn(...paths: readonly string[]) {
   const access = new Access();
   access.execute({ kind: "createUser", user: "ann", credential: "c" });
   const granted = { grantee: "user", name: "ann", privileges: ["READ_TIMESERIES"], paths } as const;
   access.execute({ kind: "grantPrivileges", ...granted });
   const coordinator = { writeMeta: () => expect.unreachable(), catchUpMetaForWrite: () => expect.unreachable() };
   const rights = new Rights({
-    cluster: { metaState: { access, clusterVersion }, coordinator },
+    cluster: { metaState: { access }, coordinator },
     audit: () => undefined,
   });
   const needs = (sql: string) => needsOf(parse(sql, { precision: "ms", zone: "UTC" }), "ann");
@@ -26,16 +26,8 @@ function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {
   };
 }
 
-it("listings are refused while a replica may be unable to hide series", () => {
-  const old = rightsIn(2, "root.a.b");
-  for (const sql of ["SHOW DATABASES", "SELECT * FROM root.**", "COUNT DEVICES root.a"])
-    expect([old.mayAsk(sql), old.seenBy(sql)]).toEqual([false, undefined]);
-  expect([old.mayAsk("SELECT * FROM root.a.b"), old.seenBy("SELECT * FROM root.a.b")]).toEqual([true, undefined]);
-  expect(rightsIn(3, "root.a.b").mayAsk("SHOW DATABASES")).toBe(true);
-});
-
 it("a query sees no more than the paths that its user may read around those it names", () => {
-  const { mayAsk, seenBy } = rightsIn(3, "root.a.b", "root.a.c", "root.d");
+  const { mayAsk, seenBy } = rightsIn("root.a.b", "root.a.c", "root.d");
   expect(seenBy("SELECT s FROM root.*")).toEqual(["root.a.b", "root.a.c", "root.d"]);
   expect(seenBy("SELECT * FROM root.a.b.x, root.d")).toEqual(["root.a.b", "root.d"]);
   expect(seenBy("SHOW DEVICES root.a")).toEqual(["root.a.b", "root.a.c"]);
@@ -44,11 +36,11 @@ it("a query sees no more than the paths that its user may read around those it n
     false,
     false,
   ]);
-  expect(rightsIn(3, "root").seenBy("SHOW DEVICES")).toBeUndefined();
+  expect(rightsIn("root").seenBy("SHOW DEVICES")).toBeUndefined();
 });
 
 it("a clause needs the privileges on the series that it names", () => {
-  const { mayAsk } = rightsIn(3, "root.a.s");
+  const { mayAsk } = rightsIn("root.a.s");
   const asked = (clause: string) => mayAsk(`SELECT s AS x FROM root.a ${clause}`);
   expect(["ORDER BY t", "ORDER BY s * t", "WITHOUT NULL ANY (t)"].map(asked)).toEqual([false, false, false]);
   expect(["ORDER BY s", "ORDER BY x", "WITHOUT NULL ANY (x)", "ORDER BY device ALIGN BY DEVICE"].map(asked)).toEqual([
@@ -60,7 +52,7 @@ it("a clause needs the privileges on the series that it names", () => {
 });
 
 it("a tablet needs the privilege to insert on its device or on each of its series, and reading gives none", () => {
-  const { letWrite, refusedOf } = rightsIn(3, "root");
+  const { letWrite, refusedOf } = rightsIn("root");
   expect(refusedOf("root.a.d", "s")).toBe("root.a.d.s");
   letWrite("root.a.d", "root.a.e.s");
   expect(refusedOf("root.a.d", "s", "t")).toBeUndefined();

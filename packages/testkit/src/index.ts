@@ -25,7 +25,7 @@ export { Troubles } from "./sim/faults/troubles.ts";
 export { writeOwnerFiles } from "./sim/plain-cluster.ts";
 export { SimCluster, type SimClusterOptions, TASK_MODULES } from "./sim/sim-cluster.ts";
 export { clientAddress, SMALL_SIZES } from "./sim/sim-config.ts";
-export { type Release, SimNode } from "./sim/sim-node.ts";
+export { SimNode } from "./sim/sim-node.ts";
 export { KeySpace } from "./workload/key-space.ts";
 export type { Consistency, WorkloadSession } from "./workload/points.ts";
 export { readEveryPoint } from "./workload/read-every-point.ts";

@@ -217,14 +217,6 @@ describe("a continuous query", () => {
     },
   );
 
-  it("stores no progress that 0.5.0 does not know while the upgrade is held", async () => {
-    const at = await site(1, { hold_upgrade_at: "0.5.0" });
-    await at.sql("INSERT INTO root.raw.d(s) VALUES (1)", "SET TTL TO root.raw 1d", COUNTING);
-    await at.cluster.run(15_000);
-    const progress = at.cluster.node(0).node?.cluster.metaState.scheduledQueries[0]?.progress ?? {};
-    expect(Object.keys(progress).sort()).toEqual(["last", "next", "output", "skipped"]);
-  });
-
   it("keeps its history when trusted clocks are set back, after they have expired its source", async () => {
     const at = await siteWithHistory(600_000);
     for (const errorMs of [YEAR_MS, 0]) {

@@ -73,17 +73,6 @@ it("a split waits for a node that is down, and says so once", async () => {
   expect(await at.groupsLater()).toBe(6);
 });
 
-it("a split waits until all nodes are upgraded", async () => {
-  const at = await formed({}, (cluster) => {
-    cluster.node(2).release = "0.3.0";
-  });
-  await at.write(ROWS);
-  expect(await at.groupsLater()).toBe(3);
-  at.cluster.node(2).kill();
-  at.cluster.node(2).start();
-  expect(await at.groupsLater()).toBe(6);
-});
-
 it("splits end at 64 replicas per node", async () => {
   const at = await formed({ groupSplitBytes: 1, multiRaftFactor: 6 });
   await at.write(ROWS);

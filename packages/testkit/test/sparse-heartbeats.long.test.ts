@@ -102,7 +102,7 @@ it("while a node is down, the others open no new connections to each other", asy
   expect((await traffic.during(() => cluster.run(4000))).connections).toBe(0);
 });
 
-it("the rate follows the cluster version and the shared groups, and no change makes a node unheard", async () => {
+it("the rate follows the shared groups, and no change makes a node unheard", async () => {
   const cluster = sevenNodes();
   const traffic = new Traffic(cluster);
   const heartbeatsPerPeerAndSecond = async () => {
@@ -111,13 +111,7 @@ it("the rate follows the cluster version and the shared groups, and no change ma
     expect(await listedDuring(cluster, "unheard", 5000)).toEqual([]);
     return (await traffic.during(() => cluster.run(1800))).heartbeats / 1.8 / (NODES * (NODES - 1));
   };
-  cluster.node(6).release = "0.3.0";
   await cluster.form();
-  await cluster.run(2000);
-  expect(await heartbeatsPerPeerAndSecond()).toBeGreaterThan(12);
-
-  cluster.node(6).kill();
-  cluster.node(6).start();
   await untilNewestVersion(cluster, LIMIT_MS);
   await cluster.run(1000);
   const sparse = await heartbeatsPerPeerAndSecond();

@@ -207,20 +207,4 @@ describe("on several nodes, a template", () => {
     }
     expect(outcomes.size).toBe(2);
   });
-
-  it("is refused while a node has an older release", async () => {
-    const cluster = new SimCluster({ seed: 1 });
-    cluster.node(1).release = "0.2.0";
-    await cluster.form();
-    const addresses = [clientAddress(cluster.node(0).name)];
-    const { session } = await cluster.runFor(cluster.connect({ addresses }), 10_000);
-    const sql = (text: string) => refusal(cluster.runFor(session.execute(text), 30_000));
-    expect(await sql(CREATE)).toMatch(/^UNSUPPORTED: templates can be used once all nodes have version/);
-    expect(await sql("CREATE ROLE r")).toBe("no error");
-    expect(await sql("GRANT ROLE r PRIVILEGES APPLY_TEMPLATE ON root")).toMatch(/^UNSUPPORTED: .*APPLY_TEMPLATE/);
-    expect(await sql("GRANT ROLE r PRIVILEGES ALL ON root")).toBe("no error");
-    expect(cluster.node(0).node?.cluster.metaState.encode(new Uint8Array(0))).toSatisfy(
-      (state: Uint8Array) => !utf8Text(state).includes("_TEMPLATE"),
-    );
-  });
 });

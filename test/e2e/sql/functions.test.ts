@@ -15,7 +15,6 @@ import { type AskedInto, withInto } from "@ringtide/testkit/sql-model/random-int
 import { writeSeries } from "@ringtide/testkit/sql-model/write-series";
 import { amount, SEED } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { askRound } from "../../support/ask-nodes.ts";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
@@ -28,7 +27,6 @@ let session: Session;
 beforeAll(async () => {
   addresses = rpcAddresses(await sharedCluster());
   session = await connect({ addresses });
-  await untilAllAreNew([session]);
 });
 
 afterAll(() => session.close());

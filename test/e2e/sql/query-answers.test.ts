@@ -2,7 +2,6 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { ask } from "@ringtide/testkit/sql-model/model";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { caughtUp, rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
@@ -17,7 +16,6 @@ beforeAll(async () => {
   state = await sharedCluster();
   const addresses = rpcAddresses(state);
   sessions = await Promise.all(addresses.map((address) => connect({ addresses: [address], zone: "Europe/Berlin" })));
-  await untilAllAreNew(sessions);
 });
 
 afterAll(() => Promise.all(sessions.map((session) => session.close())));

@@ -6,7 +6,6 @@ import { fixedQuestions } from "@ringtide/testkit/sql-model/questions/all";
 import { berlinQuestions } from "@ringtide/testkit/sql-model/questions/functions";
 import { isFull } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
 /*
@@ -39,7 +38,6 @@ beforeAll(async () => {
   // The data includes the earliest and the latest possible times.
   state = await startTestCluster({ flags: { allow_times_after_9999: "true" } });
   await open();
-  await untilAllAreNew(sessions);
   await writeFixed(sessions, model);
   fixed = fixedQuestions(model);
   inBerlin = berlinQuestions(model);

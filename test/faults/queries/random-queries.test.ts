@@ -2,7 +2,6 @@ import { killNode, type LocalClusterState, startCluster } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { amount, SEED } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { askNodes, askRound, type Round } from "../../support/ask-nodes.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
@@ -26,7 +25,6 @@ async function askAgain(): Promise<void> {
 beforeAll(async () => {
   state = await startTestCluster({ flags: { allow_times_after_9999: "true" } });
   const sessions = await Promise.all(rpcAddresses(state).map((address) => connect({ addresses: [address] })));
-  await untilAllAreNew(sessions);
   await Promise.all(sessions.map((session) => session.close()));
 });
 

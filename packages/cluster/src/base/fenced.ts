@@ -1,6 +1,6 @@
 import { hasCode, type NodeId, RingtideError } from "@ringtide/common";
 
-/** The details of a NODE_REMOVED response: which node is meant, and which says so. Nodes of 0.5 and earlier send none. */
+/** The details of a NODE_REMOVED response: which node is meant, and which says so. */
 export interface RemovalEvidence {
   readonly nodeUuid: string;
   readonly senderId: NodeId;
@@ -11,7 +11,7 @@ export function removedError(node: NodeId, evidence: RemovalEvidence): RingtideE
   return new RingtideError("NODE_REMOVED", `node ${node} was removed from the cluster`, { details: { ...evidence } });
 }
 
-/** The response to a lost node. It has the code NODE_REMOVED, on which nodes of earlier releases stop too. */
+/** The response to a lost node. */
 export function fencedError(subject: string, evidence?: RemovalEvidence): RingtideError {
   return new RingtideError(
     "NODE_REMOVED",

@@ -17,7 +17,7 @@ export async function requireFeature(cluster: Asked, feature: Feature, what: str
   const others = Array.from(statuses).flatMap(([node, status]) => {
     if (status === undefined) return [`node ${node} does not answer`];
     if (status.heldVersion !== undefined) return [`node ${node} holds the upgrade with hold_upgrade_at`];
-    return status.version === VERSION ? [] : [`node ${node} runs ${status.version ?? "0.1.0"}`];
+    return status.version === VERSION ? [] : [`node ${node} runs ${status.version}`];
   });
   const reason = others.length > 0 ? others.join(", ") : "all nodes have it, and the cluster will enable it shortly";
   throw upgradeRequired(feature, what, reason);

@@ -165,6 +165,8 @@ export interface ClusterOptions {
   readonly compileTagTest: (condition: string) => TagTest;
   /** Called repeatedly, and awaited, while the node waits for other seeds. */
   readonly onWait?: (wait: SeedWait) => Promise<void>;
+  /** Called repeatedly, and awaited, while the node waits for the minimum cluster version. */
+  readonly onVersionWait?: (reason: string) => Promise<void>;
   /** Returns the seed host names that do not resolve yet. A joining node waits for them until this function throws. */
   readonly unresolvedOf?: (seeds: readonly NodeAddresses[]) => Promise<readonly string[]>;
   /** Called when the node has been removed from the cluster. The process should shut down cleanly. */

@@ -2,7 +2,7 @@ import type { TypeChange } from "@ringtide/tsfile";
 
 /** Asks to widen series. Repeating it is harmless. It is sent between nodes as JSON. */
 export type Widening = WidenedSeries & {
-  /** Default: `integerToDouble`, which is the only one that earlier releases know. */
+  /** Default: `integerToDouble`. */
   readonly change?: TypeChange;
 };
 
@@ -12,10 +12,6 @@ type WidenedSeries =
   /** Missing series are ignored. With `onlyInferred`, series whose type was declared are refused. */
   | { readonly paths: readonly string[]; readonly onlyInferred: boolean };
 
-export function featureOf(change: TypeChange = "integerToDouble"): "widening" | "numericWidening" {
-  return change === "integerToDouble" ? "widening" : "numericWidening";
-}
-
 export type GroupWidening = Widening & { readonly epoch: number };
 
 /** A request to one group has at most this many paths, and its report lists at most this many refusals. */
@@ -24,7 +20,7 @@ export const MAX_WIDENING_PATHS = 512;
 export interface WideningReport {
   /** The series that have the new type now, even if it is INT64, including those that already had it. */
   doubles: number;
-  /** How many of `doubles` were created as FLOAT. Earlier releases omit it. */
+  /** How many of `doubles` were created as FLOAT. */
   formerFloats?: number;
   /** The series to whose type the change does not apply. */
   others: number;

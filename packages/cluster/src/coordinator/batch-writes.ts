@@ -1,4 +1,4 @@
-import { asRingtideError, type Deadline, type GroupNumber, type RequestId, supports } from "@ringtide/common";
+import { asRingtideError, type Deadline, type GroupNumber, type RequestId } from "@ringtide/common";
 import { batchInsertBytes, batchOfRows, LAST_TICKS, type OwnSchema } from "@ringtide/engine";
 import type { RowBatch } from "@ringtide/tsfile";
 import type { MetaState } from "../meta/state.ts";
@@ -41,7 +41,7 @@ export class BatchWrites {
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> | undefined {
     const { metaState, entries, localSchemaOf, redirectFor } = this.#parts;
     if ((what.kind !== "batch" && what.kind !== "rows") || request === undefined || request.retry) return undefined;
-    if (!supports(metaState, "rowBatches") || metaState.isReadOnly) return undefined;
+    if (metaState.isReadOnly) return undefined;
     const all = what.kind === "batch" ? what.batch : batchOfRows(what.rows, localSchemaOf, what.numbers);
     if (all === undefined || all.rows === 0 || all.timeRange.to > LAST_TICKS[metaState.formation.precision])
       return undefined;

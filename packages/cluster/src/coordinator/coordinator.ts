@@ -10,10 +10,7 @@ import {
   type RequestId,
   RingtideError,
   randomId,
-  requireKnownNames,
   sleep,
-  supports,
-  upgradeRequired,
 } from "@ringtide/common";
 import { encodeCommand, type FeedNews, type SharedInserts } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
@@ -26,7 +23,7 @@ import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
-import { encodeMetaCommand, isOfCopies, type MetaCommand } from "../meta/command.ts";
+import { encodeMetaCommand, type MetaCommand } from "../meta/command.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -163,7 +160,7 @@ export class Coordinator {
         session: request?.session ?? 0,
         sequence: request?.sequence ?? 0,
         payload: payload(retry),
-        aliasesCount: options.aliasesCount === true && supports(this.#parts.metaState, "seriesProperties"),
+        aliasesCount: options.aliasesCount === true,
       };
       try {
         const target = this.#target(group, attempt);
@@ -271,21 +268,12 @@ export class Coordinator {
     command: MetaCommand,
     deadline = this.writeDeadline(),
   ): Promise<Applied> {
-    // A leader of an earlier version would not recognize these commands.
-    if (isOfCopies(command)) this.#requireFeeds();
-    const paths = "path" in command ? [command.path] : "paths" in command ? command.paths : [];
-    requireKnownNames(this.#parts.metaState.clusterVersion, () => paths);
     const payload = (retry: boolean) =>
       encodeMetaCommand(request === undefined ? undefined : { ...request, retry }, command);
     // Retry after OVERLOADED: a name that is being deleted becomes available shortly.
     const applied = await this.write(META_GROUP, request, payload, { waitsForRoom: true, deadline });
     await this.#metaReader.appliedHere(applied.index, META_LAG_LIMIT_MS);
     return applied;
-  }
-
-  #requireFeeds(): void {
-    if (supports(this.#parts.metaState, "feeds")) return;
-    throw upgradeRequired("feeds", "rows can be synced to other clusters");
   }
 
   /** Brings this node's meta state up to date for a read at the given consistency; see MetaReader. */
@@ -382,7 +370,6 @@ export class Coordinator {
     ...news
   }: NextRange): Promise<{ readonly state: RangeState; readonly index: number }> {
     const { metaState, options, self } = this.#parts;
-    this.#requireFeeds();
     if (metaState.feeds.every(({ id }) => id !== news.id))
       throw new RingtideError("BORDER_UNKNOWN", "this sync target or export is unknown to the cluster, or was removed");
     const payload = encodeFeedRequest({ node: self, everyMs, feedPosition: randomId(options.ports.random), news });

@@ -3,19 +3,14 @@ import {
   type GroupNumber,
   hasCode,
   inTurns,
-  maxPathLengthOf,
   type NodeId,
   type RequestId,
   RingtideError,
-  requireKnownNames,
   slotOf,
   splitSeries,
-  supports,
-  upgradeRequired,
   utf8Bytes,
 } from "@ringtide/common";
 import {
-  blockOfRow,
   type Command,
   checkPayload,
   type DeviceBlock,
@@ -23,22 +18,18 @@ import {
   encodeCommand,
   encodeWrittenRows,
   fitRows,
-  isExtended,
   type OwnSchema,
 } from "@ringtide/engine";
-import { type LargeText, longestText, MIN_TIME, type RowBatch, writeTooLarge } from "@ringtide/tsfile";
-import { requireFeature } from "../base/older-nodes.ts";
+import { type LargeText, longestText, writeTooLarge } from "@ringtide/tsfile";
 import type { ClusterOptions } from "../base/options.ts";
-import { featureOf, type Widening, type WideningReport } from "../base/widening.ts";
+import type { Widening, WideningReport } from "../base/widening.ts";
 import { requireWritable } from "../base/writable.ts";
-import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import { BatchWrites } from "./batch-writes.ts";
 import type { Coordinator } from "./coordinator.ts";
-import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
-import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutLogicalTypes, withoutTicks } from "./earlier-types.ts";
+import type { ByAlias, DeviceWrite, PatternDeletion, Written } from "./device-write.ts";
 import { ExpiredRowCounter, type ExpiredRowCounterParts } from "./expired-rows.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
@@ -54,7 +45,6 @@ export interface DataRouterParts extends ExpiredRowCounterParts {
     "maxEntryBytes" | "commitDelayMs" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs" | "precision"
   >;
   readonly metaState: MetaState;
-  readonly time: Pick<ClusterTime, "nowTicks">;
   readonly coordinator: Pick<
     Coordinator,
     | "write"
@@ -70,7 +60,6 @@ export interface DataRouterParts extends ExpiredRowCounterParts {
   /** Returns the schema of this node's replica, or undefined if it has no replica of the group. */
   readonly schemaOf: (group: GroupNumber) => OwnSchema | undefined;
   readonly reader: Pick<GroupReader, "read" | "readsHere">;
-  readonly clusterStatus: Parameters<typeof requireFeature>[0]["clusterStatus"];
   readonly expiry: ExpiredRowCounterParts["expiry"] & { hidden(): HiddenPoints };
 }
 
@@ -126,8 +115,6 @@ export class DataRouter {
   readonly #entries: SharedEntries;
   readonly #batches: BatchWrites;
   readonly #expiredRows: ExpiredRowCounter;
-  /** The last timestamp that this node assigned to a row. */
-  #lastTime = MIN_TIME;
 
   constructor(parts: DataRouterParts) {
     this.#parts = parts;
@@ -155,16 +142,15 @@ export class DataRouter {
     return this.#expiredRows.count(what, this.#batches.write(what, request) ?? this.#writeCommands(what, request));
   }
 
-  async #writeCommands(given: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
+  async #writeCommands(what: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
     const { metaState } = this.#parts;
     requireWritable(metaState);
-    const what = supports(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "the insert has no blocks");
-        const isAligned = this.#isAligned(what);
+        const { isAligned = false, isInferred = false } = what;
         const encoderOf = (blocks: readonly DeviceBlock[]) =>
-          commandEncoder({ kind: "insertBlocks", blocks, isAligned, isInferred: this.#isInferred(what) });
+          commandEncoder({ kind: "insertBlocks", blocks, isAligned, isInferred });
         return this.#perGroup(request, what.blocks, encoderOf, { deadline, aliasesCount: what.aliasesCount });
       }
       case "batch":
@@ -172,23 +158,19 @@ export class DataRouter {
       case "rows":
         return this.#writeRows(request, what, deadline);
       case "series":
-        if (what.series.some(isExtended)) await this.#requireProperties();
         return this.#perGroup(request, what.series.map(withNames), (series) =>
           commandEncoder({ kind: "createSeries", series }),
         );
       case "ensureSeries":
-        await this.#requireProperties();
         return this.#perGroup(request, what.series.map(withNames), (series) => commandEncoder({ ...what, series }), {
           isOnce: what.existing === "keep",
         });
       case "alterSeries":
-        await this.#requireProperties();
         return this.#perGroup(request, [withNames(what)], () => commandEncoder(what), {
           aliasesCount: what.aliasesCount,
           creates: () => false,
         });
       case "import":
-        if (!supports(this.#parts.metaState, "feeds")) throw upgradeRequired("feeds", "synced rows can be received");
         // Groups discard their import progress for sources that the cluster does not know.
         if (!this.#parts.metaState.sources.has(what.origin.feed))
           throw new RingtideError("SESSION_UNKNOWN", "the source cluster is unknown here, or was removed");
@@ -199,45 +181,9 @@ export class DataRouter {
     }
   }
 
-  /**
-   * Downgrades a write for nodes without the later types. Throws UNSUPPORTED if it cannot be expressed without them.
-   */
-  async #withEarlierTypes(what: DeviceWrite): Promise<DeviceWrite> {
-    const isLater =
-      what.kind === "blocks"
-        ? what.blocks.some(blockHasBlobs)
-        : what.kind === "rows"
-          ? what.rows.some(rowHasBlobs)
-          : "series" in what && what.series.some(hasLaterType);
-    if (isLater) {
-      await requireFeature(this.#parts, "laterTypes", "series can be STRING, BLOB, DATE or TIMESTAMP");
-      return what;
-    }
-    if (what.kind === "blocks") return { ...what, blocks: what.blocks.map(withoutLogicalTypes) };
-    return what.kind === "rows" ? { ...what, rows: what.rows.map(withoutTicks) } : what;
-  }
-
-  #isAligned({ isAligned }: InsertOptions): boolean {
-    return isAligned === true && supports(this.#parts.metaState, "seriesProperties");
-  }
-
-  #isInferred({ isInferred }: InsertOptions): boolean {
-    return isInferred === true && supports(this.#parts.metaState, "widening");
-  }
-
   async widen(what: Widening): Promise<WideningReport> {
     requireWritable(this.#parts.metaState);
-    const feature = featureOf(what.change);
-    const ability =
-      feature === "widening"
-        ? "integer series can become DOUBLE"
-        : "INT32 series can become INT64, and FLOAT series DOUBLE";
-    await requireFeature(this.#parts, feature, ability);
     return widenInGroups(this.#parts, what);
-  }
-
-  #requireProperties(): Promise<void> {
-    return requireFeature(this.#parts, "seriesProperties", "series can have properties and templates");
   }
 
   async #writeBatch(
@@ -245,27 +191,13 @@ export class DataRouter {
     what: Extract<DeviceWrite, { kind: "batch" }>,
     deadline: Deadline | undefined,
   ): Promise<Written> {
-    const { metaState, clock } = this.#parts;
-    const { batch, aliasesCount } = what;
-    const isKnown = supports(metaState, "rowBatches");
-    const plain = !isKnown && supports(metaState, "rowsAsBlocks") ? batch.toPlainRows() : undefined;
-    if (batch.rows === 0 || (!isKnown && plain === undefined)) {
-      const blocks = await inTurns(clock, blocksOfRows(batch, metaState));
-      return this.#writeCommands({ ...what, kind: "blocks", blocks }, request, deadline);
-    }
-    const isAligned = this.#isAligned(what);
-    const { salt } = metaState.formation.slotStrategy;
+    const { batch, aliasesCount, isAligned = false, isInferred = false } = what;
+    if (batch.rows === 0) throw new RingtideError("TABLET_SHAPE", "the insert has no rows");
+    const { salt } = this.#parts.metaState.formation.slotStrategy;
     const items = batch.names().map((names, row) => ({ ...names, row, hash: batch.hashAt(row, salt) }));
     const encoderOf = (some: Readonly<typeof items>): Encode => {
       const rows = some.map(({ row }) => row);
-      const plainRows = plain && rows.flatMap((row) => plain[row] ?? []);
-      return commandEncoder({
-        kind: "insertBatch",
-        batch: batch.select(rows),
-        plainRows,
-        isAligned,
-        isInferred: this.#isInferred(what),
-      });
+      return commandEncoder({ kind: "insertBatch", batch: batch.select(rows), isAligned, isInferred });
     };
     return this.#perGroup(request, items, encoderOf, { deadline, aliasesCount });
   }
@@ -275,36 +207,18 @@ export class DataRouter {
     what: Extract<DeviceWrite, { kind: "rows" }>,
     deadline: Deadline | undefined,
   ): Promise<Written> {
-    const { rows, numbers = "exact", aliasesCount } = what;
-    const isAligned = this.#isAligned(what);
+    const { rows, numbers = "exact", aliasesCount, isAligned } = what;
     const encoderOf =
       (part: typeof rows): Encode =>
       (as, epoch) =>
         encodeWrittenRows(as, part, epoch, numbers, isAligned);
-    if (supports(this.#parts.metaState, "writtenRows"))
-      return this.#perGroup(request, rows, encoderOf, { deadline, aliasesCount });
-    const timed = rows.map((row) => ({ ...row, time: row.time ?? this.#ownTime() }));
-    return this.#perGroup(request, timed, (part) => commandEncoder({ kind: "insertRows", rows: part }));
-  }
-
-  /**
-   * Assigns a timestamp to a row without one, while some members are too old to do that as leaders. This node never
-   * assigns the same timestamp twice.
-   */
-  #ownTime(): bigint {
-    const now = this.#parts.time.nowTicks();
-    this.#lastTime = now > this.#lastTime ? now : this.#lastTime + 1n;
-    return this.#lastTime;
+    return this.#perGroup(request, rows, encoderOf, { deadline, aliasesCount });
   }
 
   /** Sends the deletion to every group, even for a path without wildcards: the series below it may be in any group. */
   async delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written> {
     const { metaState, coordinator } = this.#parts;
-    if (!supports(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
-      throw upgradeRequired("partialWildcards", "such a path can be deleted");
-    const patterns = what.patterns.map((pattern) => pattern.forCluster(metaState).loggedText);
-    requireKnownNames(metaState.clusterVersion, () => patterns);
-    if (what.kind === "template") await this.#requireProperties();
+    const patterns = what.patterns.map((pattern) => pattern.loggedText);
     const encode = commandEncoder(deletionCommand(what, patterns));
     const { aliasesCount } = what;
     const deadline = coordinator.writeDeadline();
@@ -384,8 +298,6 @@ export class DataRouter {
   ): Promise<Written> {
     const { isOnce = false, creates = () => true, aliasesCount } = options;
     const { metaState, coordinator } = this.#parts;
-    const names = () => items.flatMap(({ device, measurements }) => [device, ...measurements]);
-    requireKnownNames(metaState.clusterVersion, names);
     const parts = this.#byGroup(items);
     const needsStorageGroup = (item: T): boolean =>
       creates(item) && metaState.storageGroupOf(item.device) === undefined;
@@ -452,11 +364,7 @@ export class DataRouter {
     const { metaState, options, clock } = this.#parts;
     const timeLimit = options.allowLateTimes ? undefined : metaState.formation.precision;
     const { maxEntryBytes } = options;
-    const check = checkPayload(payload, NO_SERIES, {
-      ...{ maxEntryBytes, timeLimit, isCurrent: checksTypes },
-      rules: metaState.writeRules,
-      maxPathLength: maxPathLengthOf(metaState),
-    });
+    const check = checkPayload(payload, NO_SERIES, { maxEntryBytes, timeLimit, isCurrent: checksTypes });
     const { rows, numbers } = await inTurns(clock, check);
     if (checksTypes && rows !== undefined) fitRows(rows, NO_SERIES, numbers);
   }
@@ -492,16 +400,6 @@ export class DataRouter {
     if (payload.length > maxEntryBytes) throw writeTooLarge(payload.length, maxEntryBytes, longestTextOf(payload));
     return payload;
   }
-}
-
-/** Encodes each row as a block, for a cluster with nodes of earlier releases. */
-function* blocksOfRows(batch: RowBatch, { encoderVersion }: MetaState): Generator<void, readonly DeviceBlock[]> {
-  const blocks: DeviceBlock[] = [];
-  for (let row = 0; row < batch.rows; row++) {
-    blocks.push(blockOfRow(batch, row, encoderVersion));
-    yield;
-  }
-  return blocks;
 }
 
 function withNames<T extends { readonly path: string }>(series: T): T & OfDevice {

@@ -13,7 +13,6 @@ import {
   type ReadMessage,
   RingtideError,
   sleep,
-  supports,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
@@ -21,7 +20,6 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
-import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
 import { asClientError } from "./client-error.ts";
@@ -81,7 +79,6 @@ interface RunningFragment {
 interface GroupReaderParts {
   readonly self: NodeId;
   readonly options: ClusterOptions;
-  readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
   readonly peers: Pick<Peers, "links" | "hasHungDisk" | "canReplace">;
   readonly leaderCall: LeaderCall;
@@ -248,18 +245,17 @@ export class GroupReader {
     const { deadline, signal, query = 0 } = options;
     const { group, epoch, fragment, confirmWithinMs, beginWithinMs } = asked;
     const { readTimeoutMs, ports } = this.#parts.options;
-    const { metaState, replicas } = this.#parts;
+    const { replicas } = this.#parts;
     const request = encodeMessage(ReadRequest, {
       group,
       epoch,
       fragment,
       query,
       confirmWithinMs: wholeMs(confirmWithinMs),
-      witnessedTerm: supports(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
+      witnessedTerm: confirmedTerm(replicas.get(group)?.raft),
     });
     const reads = this.#parts.transport.remoteReads(node);
-    const messages = (ended: AbortSignal) =>
-      supports(metaState, "batchedReads") ? reads.read(request, ended) : reads.readAlone(request, ended);
+    const messages = (ended: AbortSignal) => reads.read(request, ended);
     const timeoutMs = (position: number): number =>
       Math.min(readTimeoutMs, position === 0 ? beginWithinMs : deadline.leftMs);
     const what = `node ${node} sent no further result for a read of ${groupName(group)}`;
@@ -288,8 +284,8 @@ export class GroupReader {
    * closes a connection, so the read would otherwise wait for its timeout.
    */
   #watch(node: NodeId, group: GroupNumber, read: AbortController): () => void {
-    const { leaders, peers, metaState, options } = this.#parts;
-    if (!supports(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
+    const { leaders, peers, options } = this.#parts;
+    if (leaders.membersOf(group).length === 1) return () => undefined;
     const limitMs = SILENT_ELECTIONS * options.electionMaxMs;
     const abort = (why: string) =>
       read.abort(new RingtideError("NET_UNREACHABLE", `node ${node} ${why}`, { details: { isSilent: true } }));

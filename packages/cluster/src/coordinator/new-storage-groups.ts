@@ -1,12 +1,4 @@
-import {
-  hasCode,
-  isPrefixPath,
-  type RequestId,
-  RingtideError,
-  requireShortPath,
-  splitPath,
-  supports,
-} from "@ringtide/common";
+import { hasCode, isPrefixPath, type RequestId, RingtideError, requireShortPath, splitPath } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -18,7 +10,7 @@ const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
-  readonly metaState: Pick<MetaState, "storageGroupsNear" | "storageGroupOf" | "isReadOnly" | "clusterVersion">;
+  readonly metaState: Pick<MetaState, "storageGroupsNear" | "storageGroupOf" | "isReadOnly">;
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -68,11 +60,10 @@ export class NewStorageGroups {
   }
 
   async #tryToCreate(path: string, expiresSeries: boolean): Promise<void> {
-    const { metaState, coordinator } = this.#parts;
+    const { coordinator } = this.#parts;
     if (this.#refusalFor(path) !== undefined) return;
-    const expires = expiresSeries && supports(metaState, "seriesExpiry");
     try {
-      await this.create(path, undefined, expires ? { settings: { EXPIRE_SERIES: 1 } } : {});
+      await this.create(path, undefined, expiresSeries ? { settings: { EXPIRE_SERIES: 1 } } : {});
     } catch (error) {
       if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
       // Another node has created the same group, or one below it.

@@ -1,4 +1,4 @@
-import { asRingtideError, type NodeId, supports } from "@ringtide/common";
+import { asRingtideError, type NodeId } from "@ringtide/common";
 import type { QueriesReport, ReportedQuery } from "@ringtide/proto";
 import type { MetaState } from "../meta/state.ts";
 import { JsonCall } from "../transport/json-call.ts";
@@ -12,7 +12,7 @@ export interface ListedQuery {
   /** The time of the request, in ticks. */
   readonly since: string;
   readonly sql: string;
-  /** The database of an InfluxQL request. Nodes of 0.4.0 neither send nor read it. */
+  /** The database of an InfluxQL request. */
   readonly database?: string;
 }
 
@@ -20,7 +20,7 @@ export interface QueriesRequest {
   /** If absent, the request applies to all queries. */
   readonly id?: string;
   readonly kills: boolean;
-  /** Requests a `NodeReport` with at most this many slow queries. Nodes of 0.3 ignore it, and send `ListedQuery[]`. */
+  /** Requests a `NodeReport` with at most this many slow queries. */
   readonly maxSlow?: number;
 }
 
@@ -89,10 +89,10 @@ export class NodeQueries {
   }
 
   /** Like `ask`, with details and slow queries from the nodes that have them. */
-  report(maxSlow: number): Promise<ReadonlyMap<NodeId, QueriesResponse | string>> {
+  report(maxSlow: number): Promise<ReadonlyMap<NodeId, NodeReport | string>> {
     return this.#askAll(async (node) =>
       this.#parts.coordinator.isAlive(node)
-        ? this.#askAt<QueriesResponse>(node, { kills: false, maxSlow }, REPORT_TIMEOUT_MS)
+        ? this.#askAt<NodeReport>(node, { kills: false, maxSlow }, REPORT_TIMEOUT_MS)
         : "it does not respond",
     );
   }
@@ -107,9 +107,8 @@ export class NodeQueries {
     request: QueriesRequest,
     timeoutMs: number,
   ): Promise<T | string> {
-    const { self, metaState, transport } = this.#parts;
+    const { self, transport } = this.#parts;
     if (node === self) return this.answer(request) as T;
-    if (!supports(metaState, "nodeQueries")) return "not all nodes have this version";
     try {
       return (await QUERIES_CALL.send(transport.readConnection(node), request, timeoutMs)) as T;
     } catch (error) {

@@ -47,14 +47,12 @@ interface ReadViewParts {
 
 /** One query's view of the cluster, based on the partition table at the time the view was created. */
 export class ReadView {
-  readonly clusterVersion: number;
   readonly visible: readonly string[] | undefined;
   readonly #parts: ReadViewParts;
   readonly #how: ReadOptions;
   readonly #table: PartitionTable;
 
   constructor(parts: ReadViewParts, how: ReadOptions) {
-    this.clusterVersion = parts.metaState.clusterVersion;
     this.visible = how.visible?.paths;
     this.#parts = parts;
     this.#how = how;

@@ -8,12 +8,11 @@ import {
   isTransient,
   slotOf,
   splitSeries,
-  supports,
   utf8Bytes,
 } from "@ringtide/common";
 import type { TypeChange } from "@ringtide/tsfile";
 import { RequestKind } from "../base/request.ts";
-import { featureOf, MAX_WIDENING_PATHS, type Widening, type WideningReport } from "../base/widening.ts";
+import { MAX_WIDENING_PATHS, type Widening, type WideningReport } from "../base/widening.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
@@ -87,22 +86,17 @@ async function send({ coordinator }: WideningParts, group: GroupNumber, payload:
 }
 
 interface WideningCluster {
-  readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly data: { widen(what: Widening): Promise<WideningReport> };
 }
 
-/** Widens the targets of a copy, given by path. Returns the paths that were refused, or that need a newer cluster version. */
+/** Widens the targets of a copy, given by path. Returns the paths that were refused. */
 export async function widenTargets(
-  { metaState, data }: WideningCluster,
+  { data }: WideningCluster,
   changes: ReadonlyMap<string, TypeChange>,
   { onlyInferred }: { readonly onlyInferred: boolean },
 ): Promise<ReadonlySet<string>> {
   const refused = new Set<string>();
   for (const [change, paths] of Map.groupBy(changes.keys(), (path) => changes.get(path) as TypeChange)) {
-    if (!supports(metaState, featureOf(change))) {
-      for (const path of paths) refused.add(path);
-      continue;
-    }
     const { refusals } = await data.widen({ paths, onlyInferred, change });
     for (const { path } of refusals) refused.add(path);
   }

@@ -4,12 +4,9 @@ import {
   type GroupNumber,
   groupName,
   inTurns,
-  maxPathLengthOf,
   type NodeId,
   RingtideError,
-  supports,
   type Ttl,
-  upgradeRequired,
   utf8Text,
   within,
 } from "@ringtide/common";
@@ -22,7 +19,6 @@ import {
   type ReplicaStorage,
   recoded,
   type SplitPart,
-  type WriteRules,
   withAliases,
   withoutAliases,
 } from "@ringtide/engine";
@@ -69,8 +65,6 @@ import type { SyncedWritesParts } from "./synced-writes.ts";
 /** The part of the meta state that data groups use. */
 interface MetaStateView extends LeaderRules {
   readonly encoderVersion: EncoderVersion;
-  readonly clusterVersion: number;
-  readonly writeRules: WriteRules;
   readonly isReadOnly: boolean;
   readonly ttls: readonly Ttl[];
   readonly exports: ExportsView;
@@ -327,9 +321,6 @@ export class DataGroup implements GroupReplica {
 
   async #writeShared(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     const shared = request.shared ?? readShared(request.payload);
-    // The coordinator has an earlier release, and sends each declined insert again alone.
-    if (typeof shared === "number")
-      return { index: this.storage.appliedIndex, affected: 0, declined: Array.from({ length: shared }, (_, i) => i) };
     this.#requireSlots(shared);
     return this.#writes.proposeShared(shared, timeoutMs);
   }
@@ -337,18 +328,12 @@ export class DataGroup implements GroupReplica {
   async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
     const { clock, metaState } = this.#parts;
     const { encoderVersion } = metaState;
-    // During a rolling upgrade, a client may use an encoder that some nodes do not support.
+    // Until the cluster has switched, a client may use a newer encoder.
     const payload =
       encoderVersion === NEWEST_ENCODER_VERSION
         ? request.payload
         : await recoded(request.payload, encoderVersion, clock);
-    const write = await inTurns(
-      clock,
-      this.storage.check(payload, leaderReady, metaState.writeRules, maxPathLengthOf(metaState)),
-    );
-    // Nodes of earlier releases forward blocks without inspecting them.
-    if (write.hasBlobs === true && !supports(metaState, "laterTypes"))
-      throw upgradeRequired("laterTypes", "series can be BLOB");
+    const write = await inTurns(clock, this.storage.check(payload, leaderReady));
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);
   }

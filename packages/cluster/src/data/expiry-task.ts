@@ -5,7 +5,6 @@ import {
   groupName,
   isPrefixPath,
   PathPattern,
-  supports,
   ttlTopOf,
 } from "@ringtide/common";
 import {
@@ -36,7 +35,6 @@ interface ExpiryTaskParts extends TaskPorts {
   readonly intervalMs: number;
   readonly storage: () => ReplicaStorage;
   readonly metaState: {
-    readonly clusterVersion: number;
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
     readonly exports: ExportsView;
   };
@@ -121,8 +119,7 @@ export class ExpiryTask extends PeriodicTask {
   }
 
   async #round(mayLose: boolean): Promise<void> {
-    const { storage, expired, leaderLog, rewrite, metaState, hasRoom, group, logger, clock, writeTimeoutMs } =
-      this.#parts;
+    const { storage, expired, leaderLog, rewrite, hasRoom, group, logger, clock, writeTimeoutMs } = this.#parts;
     const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
     for (const { devices, to } of toDelete) {
       let hasWarned = false;
@@ -153,9 +150,7 @@ export class ExpiryTask extends PeriodicTask {
             to: String(to),
           });
         }
-        const command: Command = supports(metaState, "feeds")
-          ? { kind: "expireData", devices: some, to, ...lacked }
-          : { kind: "deleteData", patterns: some, from: MIN_TIME, to };
+        const command: Command = { kind: "expireData", devices: some, to, ...lacked };
         await log.append(encodeCommand(undefined, command, storage().epoch), NO_EFFECTS, deadline);
       }
     }

@@ -9,9 +9,7 @@ import {
   type Metrics,
   RingtideError,
   sleep,
-  supports,
   type Ttl,
-  upgradeRequired,
   within,
 } from "@ringtide/common";
 import {
@@ -19,6 +17,7 @@ import {
   encodeCompaction,
   type FeedUpdate,
   type FlushCommand,
+  NEWEST_DIGEST_VERSION,
   positionsOf,
   type ReplicaStorage,
 } from "@ringtide/engine";
@@ -41,7 +40,7 @@ import {
 } from "./compaction-planner.ts";
 import { ExpiryTask, type ExportsView } from "./expiry-task.ts";
 import { sizeOf } from "./files-to-compact.ts";
-import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
+import { encodeFlush } from "./flush-entry.ts";
 import type { LeaderLog } from "./log-watch.ts";
 
 /** The settings that determine when the leader flushes, compacts and deletes expired points. */
@@ -65,7 +64,6 @@ export interface FileMaintenanceParts {
   readonly isShortOfSpace: () => boolean;
   readonly metaState: {
     readonly encoderVersion: EncoderVersion;
-    readonly clusterVersion: number;
     readonly isSplitting: boolean;
     readonly ttls: readonly Ttl[];
     readonly feeds: readonly ChangeFeed[];
@@ -267,9 +265,7 @@ export class FileMaintenance {
    * replica actually compacts them.
    */
   async flushToCompare(timeoutMs: number): Promise<Applied> {
-    const { metaState, storage, raft, clock } = this.#parts;
-    if (!supports(metaState, "contentDigests"))
-      throw upgradeRequired("contentDigests", "replicas can be compared during writes");
+    const { storage, raft, clock } = this.#parts;
     const isDear = () => storage().memtableBytes > CHEAP_BYTES && clock.monotonicMs() < this.#nextComparisonMs;
     const before = this.#lastComparison;
     this.#waitingToCompare++;
@@ -299,7 +295,7 @@ export class FileMaintenance {
   #flush(timeoutMs: number, news: Pick<FlushCommand, "feeds" | "contentVersion"> = {}): Promise<Applied> {
     const { metaState } = this.#parts;
     const { encoderVersion } = metaState;
-    const payload = encodeFlush({ encoderVersion, digestVersion: agreedDigestVersion(metaState), ...news });
+    const payload = encodeFlush({ encoderVersion, digestVersion: NEWEST_DIGEST_VERSION, ...news });
     return this.#propose(EntryKind.FLUSH, payload, timeoutMs);
   }
 

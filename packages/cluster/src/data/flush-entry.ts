@@ -1,18 +1,6 @@
-import { ByteReader, ByteWriter, RingtideError, supports } from "@ringtide/common";
-import {
-  type DigestVersion,
-  decodeFeedUpdate,
-  encodeFeedUpdate,
-  type FlushCommand,
-  knownDigestVersion,
-  NEWEST_DIGEST_VERSION,
-} from "@ringtide/engine";
+import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
+import { decodeFeedUpdate, encodeFeedUpdate, type FlushCommand, knownDigestVersion } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
-
-/** Returns the newest state digest version that all members support. */
-export function agreedDigestVersion(metaState: { readonly clusterVersion: number }): DigestVersion {
-  return supports(metaState, "stateDigests") ? NEWEST_DIGEST_VERSION : 0;
-}
 
 /** Encodes the payload of a FLUSH. Nodes that predate the other fields read only its first byte. */
 export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0, feeds }: FlushCommand): Uint8Array {

@@ -3,11 +3,9 @@ import {
   groupName,
   hasCode,
   inTurns,
-  maxPathLengthOf,
   PathPattern,
   RingtideError,
   splitSeries,
-  supports,
   yieldTurn,
 } from "@ringtide/common";
 import {
@@ -28,7 +26,6 @@ import {
   type ScanOutput,
   type SeriesDefinition,
   type SharedInserts,
-  type WriteRules,
   type WrittenRow,
 } from "@ringtide/engine";
 import { EntryKind, type RaftStatus } from "@ringtide/raft";
@@ -56,10 +53,7 @@ export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
   readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
-  readonly metaState: SyncedWritesParts["metaState"] &
-    RestoreHost["metaState"] & {
-      readonly writeRules: WriteRules;
-    };
+  readonly metaState: SyncedWritesParts["metaState"] & RestoreHost["metaState"] & {};
   readonly confirmMeta: RestoreHost["confirmMeta"];
   readonly series: Pick<NodeSeries, "firstFull" | "mostValues">;
   /** Creates the missing series, in whichever groups they belong to. */
@@ -138,11 +132,7 @@ export class LeaderWrites {
       if (wait === undefined) return this.#appendRows(request, write, now, deadline.leftMs);
       if (deadline.isOver) throw this.#tooLate();
       await wait(deadline);
-      if (forTemplate !== undefined)
-        write = await inTurns(
-          clock,
-          storage().check(request.payload, true, metaState.writeRules, maxPathLengthOf(metaState)),
-        );
+      if (forTemplate !== undefined) write = await inTurns(clock, storage().check(request.payload, true));
     }
   }
 
@@ -182,10 +172,7 @@ export class LeaderWrites {
     const deadline = new Deadline(clock, timeoutMs);
     const log = this.ownLog();
     const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
-      const write = await inTurns(
-        clock,
-        storage().check(payload, false, metaState.writeRules, maxPathLengthOf(metaState)),
-      );
+      const write = await inTurns(clock, storage().check(payload, false));
       if (write.creates.size > 0 && this.#isFull(this.#requireLeader()))
         await this.#refuseNewSeries(payload, write, deadline);
       return write;
@@ -329,8 +316,8 @@ export class LeaderWrites {
 
   /** Validates a payload without yielding. The leader must be ready. */
   #checkNow(payload: Uint8Array): CheckedWrite {
-    const { storage, metaState } = this.#parts;
-    const check = storage().check(payload, true, metaState.writeRules, maxPathLengthOf(metaState))[Symbol.iterator]();
+    const { storage } = this.#parts;
+    const check = storage().check(payload, true)[Symbol.iterator]();
     let step = check.next();
     while (step.done !== true) step = check.next();
     return step.value;
@@ -405,8 +392,8 @@ export class LeaderWrites {
     const rows = this.#isRepeat(write) ? [] : this.#settle(write.rows ?? [], now, numbers);
     const made = numbers === "float" ? this.#createFloats(rows, write, timeoutMs) : undefined;
     const creates = new Set(Array.from(this.#missing(rows), ({ device, measurement }) => `${device}.${measurement}`));
-    const { metaState, storage } = this.#parts;
-    const batch = supports(metaState, "rowBatches") ? batchOfRows(rows, () => storage().schema, numbers) : undefined;
+    const { storage } = this.#parts;
+    const batch = batchOfRows(rows, () => storage().schema, numbers);
     // For a new series, the kind of value decides the type when the entry is applied.
     const command =
       batch === undefined ? ({ kind: "insertRows", rows } as const) : ({ kind: "insertBatch", batch } as const);
@@ -457,8 +444,8 @@ export class LeaderWrites {
   }
 
   #append({ session, sequence, payload }: Sent, write: Effects, timeoutMs: number): Promise<Applied> {
-    const { raft, storage, metaState, time } = this.#parts;
-    markPathsNest(payload, supports(metaState, "nestedSeries"));
+    const { raft, storage, time } = this.#parts;
+    markPathsNest(payload, true);
     const place: LogPlace = { index: Number.POSITIVE_INFINITY };
     const before = this.#last;
     // For callers that wait for it, a rejected write takes the position of the previous one.

@@ -6,6 +6,7 @@ import {
   type EngineOptions,
   type IndexCache,
   type InstallOptions,
+  NEWEST_DIGEST_VERSION,
   presentFiles,
   type ReplicaStorage,
   type SplitPart,
@@ -22,7 +23,6 @@ import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DataGroup, type DataGroupParts, type Replica } from "./data-group.ts";
 import { DataMachine } from "./data-machine.ts";
-import { agreedDigestVersion } from "./flush-entry.ts";
 import type { OpenedStorage, SplitHost } from "./splitting.ts";
 
 /** The services that a node provides to its data group replicas. */
@@ -150,7 +150,7 @@ export async function createEmptyState(host: DataGroupHost, { group, epoch, slot
   const storage = await Engine.open(engineOptions(host, group));
   try {
     const state = encodeGroupState({ term: 1, configuration: { voters: [], votersOutgoing: [], learners: [] } });
-    const order = { encoderVersion: metaState.encoderVersion, digestVersion: agreedDigestVersion(metaState) };
+    const order = { encoderVersion: metaState.encoderVersion, digestVersion: NEWEST_DIGEST_VERSION };
     storage.flushMemtable(epoch, state, order);
     await storage.settled();
   } finally {

@@ -1,4 +1,4 @@
-import { type Counter, type GroupNumber, groupName, nearestTtlFinder, supports } from "@ringtide/common";
+import { type Counter, type GroupNumber, groupName, nearestTtlFinder } from "@ringtide/common";
 import { type Expired, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
@@ -9,7 +9,6 @@ export interface SeriesExpiryParts extends TaskPorts {
   readonly intervalMs: number;
   readonly storage: () => ReplicaStorage;
   readonly metaState: {
-    readonly clusterVersion: number;
     readonly isReadOnly: boolean;
     readonly feeds: readonly { readonly id: number }[];
     /** True if any storage group has EXPIRE_SERIES. */
@@ -63,7 +62,7 @@ export class SeriesExpiry extends PeriodicTask {
 
   get #isOn(): boolean {
     const { metaState, createsSeries } = this.#parts;
-    return metaState.hasSeriesExpiry && createsSeries && !metaState.isReadOnly && supports(metaState, "seriesExpiry");
+    return metaState.hasSeriesExpiry && createsSeries && !metaState.isReadOnly;
   }
 
   /** Devices with rows in memory are never removed, and a quiet group would keep its memtable for months. */

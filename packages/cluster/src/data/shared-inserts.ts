@@ -30,10 +30,9 @@ interface Sifted extends Effects {
   readonly places: readonly number[];
 }
 
-/** Validates the payload for a shared entry. For that of an earlier release, returns only the number of its inserts. */
-export function readShared(payload: Uint8Array): SharedInserts | number {
+/** Validates the payload for a shared entry. */
+export function readShared(payload: Uint8Array): SharedInserts {
   const { request, epoch, write } = decodeWrite(payload);
-  if (write.kind === "insertPlain") return write.inserts.length;
   if (write.kind === "insertBatches" && request === undefined) return { epoch, inserts: write.inserts };
   throw new RingtideError("FRAME_MALFORMED", "the inserts of a shared entry must have their own request ids");
 }

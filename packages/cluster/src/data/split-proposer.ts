@@ -1,12 +1,12 @@
 import { type GroupNumber, groupName } from "@ringtide/common";
 import type { ReplicaStorage, SplitPart } from "@ringtide/engine";
+import { NEWEST_DIGEST_VERSION } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { FileMaintenance } from "./file-maintenance.ts";
-import { agreedDigestVersion } from "./flush-entry.ts";
 import { encodeSplit } from "./split-entry.ts";
 
 interface SplitProposerParts extends TaskPorts {
@@ -15,7 +15,6 @@ interface SplitProposerParts extends TaskPorts {
   readonly files: Pick<FileMaintenance, "flushMemtable">;
   readonly metaState: {
     readonly encoderVersion: EncoderVersion;
-    readonly clusterVersion: number;
     epochOf(group: GroupNumber): number;
     partsOf(group: GroupNumber): readonly SplitPart[] | undefined;
     splitsBefore(group: GroupNumber): number;
@@ -82,7 +81,7 @@ export class SplitProposer {
     const parts = metaState.partsOf(raft.group);
     if (parts === undefined) return;
     const { encoderVersion } = metaState;
-    const digestVersion = agreedDigestVersion(metaState);
+    const digestVersion = NEWEST_DIGEST_VERSION;
     const payload = encodeSplit({ epoch: storage().epoch, encoderVersion, digestVersion, parts });
     await raft.propose({ kind: EntryKind.SPLIT, session: 0, sequence: 0, payload }, writeTimeoutMs);
   }

@@ -7,7 +7,6 @@ import {
   type Logger,
   Pacer,
   type Precision,
-  supports,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
@@ -46,7 +45,6 @@ export interface SyncedWritesParts {
   readonly time: Pick<ClusterTime, "agreedMs">;
   readonly options: { readonly maxEntryBytes: number; readonly precision: Precision };
   readonly metaState: {
-    readonly clusterVersion: number;
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
     readonly exports: ExportsView;
     readonly ttls: readonly Ttl[];
@@ -74,17 +72,11 @@ export class SyncedWrites {
   /** Returns the write's command if it must go through `propose`, and otherwise undefined. */
   commandOf(payload: Uint8Array, { rows, spans }: CheckedWrite): Command | undefined {
     if (rows !== undefined || spans.length > 0) return undefined;
-    // After a restart, the meta state of this node may be too old to tell the cluster version.
-    if (!this.#isKnown && !this.#hasUnknownFeed) return undefined;
     const { command } = decodeCommand(payload);
     if (command.kind === "import" && command.items.some(isChecked)) return command;
     return (command.kind === "alterSeries" || prefixesOf(command).length > 0) && this.#needsSpans(command)
       ? command
       : undefined;
-  }
-
-  get #isKnown(): boolean {
-    return supports(this.#parts.metaState, "syncedChanges");
   }
 
   #needsSpans(command: Command): boolean {
@@ -117,7 +109,7 @@ export class SyncedWrites {
     const deadline = new Deadline(clock, timeoutMs);
     const prefixes = prefixesOf(command);
     // A TTL may have been set just now.
-    if (prefixes.length > 0 || !this.#isKnown) await catchUpMeta();
+    if (prefixes.length > 0) await catchUpMeta();
     const visibleFrom = this.visibleFrom();
     const written = new Map<string, TimeRange>();
     const stopWatching = log.watch((spans) => {
@@ -129,7 +121,7 @@ export class SyncedWrites {
       const items = command.kind === "import" ? storage().missingOf(command) : [];
       const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
-      if (!this.#isKnown || !this.#needsSpans(command)) return await log.append(payload, effects, deadline);
+      if (!this.#needsSpans(command)) return await log.append(payload, effects, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
       const missing = command.kind === "import" ? { ...command, items } : command;
       const bySeries = await this.#spansOf(missing, visibleFrom, room, deadline);

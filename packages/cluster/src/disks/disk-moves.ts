@@ -1,12 +1,4 @@
-import {
-  asRingtideError,
-  type GroupNumber,
-  groupName,
-  RingtideError,
-  RoomWait,
-  supports,
-  upgradeRequired,
-} from "@ringtide/common";
+import { asRingtideError, type GroupNumber, groupName, RingtideError, RoomWait } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
 import type { ClusterOptions } from "../base/options.ts";
 import { type DiskMove, type DisksStatus, type TrashStatus, trashBytesIn } from "../base/status.ts";
@@ -29,7 +21,6 @@ interface DiskMovesParts {
   readonly replicas: Replicas;
   readonly peers: Peers;
   readonly trash: { status(): TrashStatus; makeRoom(directory: string, wantedBytes: number): Promise<number> };
-  readonly metaState: { readonly clusterVersion: number };
   readonly health: { readonly drains: boolean };
   /** True while the replica's state is being replaced or examined. Those tasks rely on its storage staying the same. */
   readonly isBeingRepaired: (group: GroupNumber) => boolean;
@@ -111,7 +102,7 @@ export class DiskMoves {
 
   /** Starts a move that an operator requested; see `RunningCluster.moveReplica`. */
   move(group: GroupNumber, to: string): Promise<void> {
-    const { disks, replicas, metaState, diskWatch, options } = this.#parts;
+    const { disks, replicas, diskWatch, options } = this.#parts;
     this.#closed.signal.throwIfAborted();
     if (!disks.directories.includes(to))
       throw new RingtideError(
@@ -120,7 +111,6 @@ export class DiskMoves {
       );
     const replica = replicas.requireRunning(group);
     if (!hasFiles(replica)) throw new RingtideError("UNSUPPORTED", "the meta group stays in the first data directory");
-    if (!supports(metaState, "severalDisks")) throw upgradeRequired("severalDisks", "replicas can move between disks");
     if (this.#progress !== undefined)
       throw new RingtideError(
         "OVERLOADED",
@@ -141,11 +131,11 @@ export class DiskMoves {
 
   /** Starts an automatic move if one is due. */
   tick(): void {
-    const { disks, diskWatch, metaState, options, health } = this.#parts;
+    const { disks, diskWatch, options, health } = this.#parts;
     const nowMs = this.#nowMs;
     if (disks.directories.length === 1 || this.#progress !== undefined || nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + LOOK_MS;
-    if (!supports(metaState, "severalDisks") || health.drains || this.#closed.signal.aborted) return;
+    if (health.drains || this.#closed.signal.aborted) return;
     for (const [group, untilMs] of this.#restsUntilMs) if (untilMs <= nowMs) this.#restsUntilMs.delete(group);
     const loads = disks.directories.map((directory) => {
       const isLow = diskWatch.levelOf(directory) > 0;

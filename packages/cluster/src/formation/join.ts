@@ -15,6 +15,7 @@ import { decodeMessage, encodeMessage, JoinRequest, JsonText } from "@ringtide/p
 import { addressText, type FormationRecord, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { checkFormation, checkKnownMembers, type KnownMembers } from "./identity.ts";
+import { requireSupportedRelease } from "./older-release.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 /** The data that a node needs to start as a member of a running cluster. Sent as JSON. */
@@ -22,7 +23,7 @@ export interface JoinResponse {
   readonly formation: FormationRecord;
   readonly node: NodeId;
   readonly known: KnownMembers;
-  /** The generations that the member knows, by node UUID. Sent since 0.5.0; older nodes ignore it. */
+  /** The generations that the member knows, by node UUID. */
   readonly ages?: Readonly<Record<string, number>>;
 }
 
@@ -96,9 +97,8 @@ async function askSeeds<Answer>(
       const { code, message, details } = known;
       const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
       if (unresolved.length > 0) deadline = new Deadline(clock, MAX_WAIT_MS);
-      // A cluster that this node has waited for may have only just formed, and not agreed on its version yet.
       // During an upgrade, only some of the seeds may be able to check a replacement.
-      const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && (attempt > 0 || options.replace));
+      const mayPass = known.spec.retryable || (code === "UNSUPPORTED" && options.replace);
       const failure = new RingtideError(code, `${addressText(seed)}: ${message}`, { details });
       if (!mayPass) throw failure;
       if (hasCode(error, "NO_LEADER", "MOVE_PENDING")) refusal = failure;
@@ -123,6 +123,7 @@ async function ask(
   const { self, selfAddresses, location, replace, net, signal } = options;
   const connection = connectMeta(net, seed, self);
   try {
+    await requireSupportedRelease(connection, seed);
     const request = encodeMessage(JoinRequest, {
       hello: helloOf(self),
       addresses: JSON.stringify({ ...selfAddresses, location }),
@@ -135,10 +136,8 @@ async function ask(
     const reply = await connection.unary(replace ? "Replace" : "Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
     return decodeMessage(JsonText, reply, "join response").json;
   } catch (error) {
-    if (!hasCode(error, "UNSUPPORTED")) throw error;
-    const advice = replace
-      ? "release 0.6.0 cannot check a replacement, so upgrade a node in seed_nodes first"
-      : "all nodes of the cluster have to be updated first";
+    if (!replace || !hasCode(error, "UNSUPPORTED")) throw error;
+    const advice = "release 0.6.0 cannot check a replacement, so upgrade a node in seed_nodes first";
     throw new RingtideError("UNSUPPORTED", `${error.message}; ${advice}`);
   } finally {
     connection.close();

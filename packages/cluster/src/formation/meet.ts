@@ -5,6 +5,7 @@ import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../b
 import type { ClusterOptions } from "../base/options.ts";
 import { Generations } from "./generations.ts";
 import { type Identity, isFencedIn, membersIn } from "./identity.ts";
+import { requireSupportedRelease } from "./older-release.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 const HELLO_TIMEOUT_MS = 1000;
@@ -47,7 +48,7 @@ export async function probe(
 ): Promise<HelloMessage | RingtideError> {
   const answer = await sendHello(address, options, identity, hello);
   if (!(answer instanceof RingtideError)) return answer;
-  if (isFencedError(answer) && (await provesRemoval(answer, address, options, identity))) throw answer;
+  if (isFencedError(answer) && provesRemoval(answer, identity)) throw answer;
   return answer;
 }
 
@@ -58,21 +59,12 @@ export async function meet(...call: Parameters<typeof probe>): Promise<HelloMess
 }
 
 /**
- * Whether a NODE_REMOVED response from `address` is about this node, and comes from another member. A node that was
+ * Whether a NODE_REMOVED response is about this node, and comes from another member. A node that was
  * itself fenced or removed may have a history of its own, in which this node is the lost one.
  */
-export async function provesRemoval(
-  error: RingtideError,
-  address: NodeAddresses,
-  options: ClusterOptions,
-  identity: Identity,
-): Promise<boolean> {
+export function provesRemoval(error: RingtideError, identity: Identity): boolean {
   const { nodeUuid, senderId = 0, senderUuid } = error.details as Partial<RemovalEvidence>;
-  if (senderUuid !== undefined) return nodeUuid === identity.nodeUuid && isOtherMember(identity, senderUuid, senderId);
-  // A node of 0.5 or earlier refuses a caller by the identity in its call, but does not say who it is itself. It
-  // answers a Hello without a node UUID.
-  const sender = await sendHello(address, options, { ...identity, nodeUuid: "" });
-  return !(sender instanceof RingtideError) && isOtherMember(identity, sender.nodeUuid, 0);
+  return senderUuid !== undefined && nodeUuid === identity.nodeUuid && isOtherMember(identity, senderUuid, senderId);
 }
 
 /** An unknown node counts if its id shows that it has joined after the members that this node knows. */
@@ -81,6 +73,16 @@ function isOtherMember(identity: Identity, uuid: string, id: NodeId): boolean {
   const members = membersIn(identity);
   const lastNode = identity.known?.lastNode ?? Math.max(...members.map((member) => member.id));
   return memberOf(members, uuid) !== undefined || id > lastNode;
+}
+
+/** See `requireSupportedRelease`. */
+export async function requireSupportedReleaseAt(address: NodeAddresses, options: ClusterOptions): Promise<void> {
+  const connection = connectMeta(options.ports.net, address, options);
+  try {
+    await requireSupportedRelease(connection, address);
+  } finally {
+    connection.close();
+  }
 }
 
 export function distinctAddresses(addresses: readonly NodeAddresses[]): readonly NodeAddresses[] {
@@ -96,7 +98,7 @@ export function possibleAddresses({ seeds }: ClusterOptions, members: readonly N
  * Loads the generations, and asks each other member once which generation it has seen of this node. Throws
  * DATA_DIR_STALE if one has seen a higher generation than the directory's. If none responds, the node starts anyway,
  * but does not vote until another member's first heartbeat settles the question. Nodes that start together therefore
- * need not wait for each other.
+ * need not wait for each other. Throws UNSUPPORTED if a member's release is too old.
  */
 export async function currentAges(options: ClusterOptions, identity: Identity): Promise<Generations> {
   const { formation, nodeUuid } = identity;
@@ -113,9 +115,17 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   for (const { addresses } of others) skipped.delete(addressText(addresses));
   const possible = others.length === 0 ? [] : possibleAddresses(options, members);
   const asked = possible.filter((addresses) => !skipped.has(addressText(addresses)));
-  const met = await Promise.all(asked.map((addresses) => meet(addresses, options, identity, { age: generations.own })));
-  for (const hello of met)
-    if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) generations.met(hello?.heardAge ?? 0);
+  const meetings = asked.map(async (addresses): Promise<void> => {
+    const answer = await probe(addresses, options, identity, { age: generations.own });
+    if (answer instanceof RingtideError) {
+      // A member that is too old does not say who it is when it refuses a fenced node.
+      if (answer.code === "NODE_REMOVED") await requireSupportedReleaseAt(addresses, options);
+    } else if (memberOf(others, answer.nodeUuid) !== undefined) {
+      await requireSupportedReleaseAt(addresses, options);
+      generations.met(answer.heardAge);
+    }
+  });
+  await Promise.all(meetings);
   if (!generations.isOlderCopy) return generations;
   // Remember it, because the next start may not reach a member that knows.
   await generations.save();

@@ -18,6 +18,7 @@ import { addressText, type FormationRecord, memberOf, type NodeAddresses } from 
 import type { ClusterOptions, SeedWait } from "../base/options.ts";
 import { NEWEST_CLUSTER_VERSION } from "../base/version.ts";
 import { checkFormation } from "./identity.ts";
+import { requireSupportedRelease } from "./older-release.ts";
 import type { RestorePlan } from "./restored.ts";
 
 /** The information that a node sends in its Hello. */
@@ -86,7 +87,7 @@ export async function formCluster(options: FormationOptions): Promise<FormationR
   }
 }
 
-export function connectMeta(net: Net, seed: NodeAddresses, self: SelfDescription): Connection {
+export function connectMeta(net: Net, seed: NodeAddresses, self: Pick<SelfDescription, "internalSecret">): Connection {
   return net.connect(
     { host: seed.host, port: seed.metaPort },
     {
@@ -109,6 +110,7 @@ async function meetAll(
       const reply = await connection.unary("Hello", request, { timeoutMs: HELLO_TIMEOUT_MS, signal: options.signal });
       const hello = decodeMessage(HelloMessage, reply, `hello of ${addressText(seed)}`);
       checkAgreement(options.self, hello, addressText(seed));
+      await requireSupportedRelease(connection, seed);
       answers.push({ seed, hello });
     } catch (error) {
       if (options.signal.aborted) throw options.signal.reason;

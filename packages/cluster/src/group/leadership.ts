@@ -1,4 +1,4 @@
-import { type Clock, Deadline, groupName, headerOf, type Logger, type NodeId, sleep, supports } from "@ringtide/common";
+import { type Clock, Deadline, groupName, headerOf, type Logger, type NodeId, sleep } from "@ringtide/common";
 import type { PeerStatus, RaftStatus } from "@ringtide/raft";
 import { portOf } from "../base/group-port.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
@@ -8,7 +8,6 @@ import type { RaftGroup } from "./raft-group.ts";
 
 /** The part of the meta state that decides where leaders should be. */
 export interface LeaderRules {
-  readonly clusterVersion: number;
   /** False if the plan names leader sites, and the node is in none of them. */
   isInLeaderSite(node: NodeId): boolean;
 }
@@ -77,8 +76,6 @@ export class Leadership {
   /** Rates how unsuitable a node is as leader. 0 is best. */
   #penaltyOf(node: NodeId): number {
     const { peers, metaState } = this.#parts;
-    // A leader of an older release knows no other penalty, and would hand the leadership back.
-    if (!supports(metaState, "linkReports")) return this.#storagePenaltyOf(node);
     return (
       this.#storagePenaltyOf(node) +
       this.#brokenLinksOf(node) * WEIGHT.brokenLink +

@@ -22,41 +22,31 @@ import { WIDENING_NOTE } from "./widenings.ts";
  * its `feature`, because they would stop the meta group of an older release. `refusal` says what such a release lacks.
  */
 export const PARTS = {
-  storageGroups: { commands: STORAGE_GROUP_COMMAND },
-  versions: { commands: VERSION_COMMAND },
-  requests: { commands: v.variant("kind", []) },
-  plan: { commands: PLAN_COMMAND, feature: "plan", refusal: "cannot change the members of the cluster" },
-  access: { commands: ACCESS_COMMAND },
-  feeds: { commands: FEED_COMMAND, feature: "feeds", refusal: "does not support sync or export" },
-  sources: { commands: SOURCE_COMMAND, feature: "sources", refusal: "cannot receive rows from other clusters" },
-  exports: { commands: EXPORT_COMMAND },
-  backups: { commands: BACKUP_NOTE, feature: "backups", refusal: "does not support backups" },
-  mode: { commands: MODE_COMMAND, feature: "mode", refusal: "cannot be read-only" },
-  continuousQueries: {
-    commands: CONTINUOUS_COMMAND,
-    feature: "continuousQueries",
-    refusal: "does not support continuous queries",
-  },
-  templates: { commands: TEMPLATE_COMMAND, feature: "templates", refusal: "does not support templates" },
-  mqttRules: { commands: MQTT_RULE_COMMAND, feature: "mqttRules", refusal: "does not support MQTT rules" },
-  deletions: { commands: DELETION_COMMAND, feature: "deletions", refusal: "cannot undo deletions" },
-  widenings: { commands: WIDENING_NOTE },
-  dashboards: { commands: DASHBOARD_COMMAND, feature: "dashboards", refusal: "does not support dashboards" },
+  storageGroups: STORAGE_GROUP_COMMAND,
+  versions: VERSION_COMMAND,
+  requests: v.variant("kind", []),
+  plan: PLAN_COMMAND,
+  access: ACCESS_COMMAND,
+  feeds: FEED_COMMAND,
+  sources: SOURCE_COMMAND,
+  exports: EXPORT_COMMAND,
+  backups: BACKUP_NOTE,
+  mode: MODE_COMMAND,
+  continuousQueries: CONTINUOUS_COMMAND,
+  templates: TEMPLATE_COMMAND,
+  mqttRules: MQTT_RULE_COMMAND,
+  deletions: DELETION_COMMAND,
+  widenings: WIDENING_NOTE,
+  dashboards: DASHBOARD_COMMAND,
 } as const;
 
 export type PartName = keyof typeof PARTS;
-export type CommandsByPart = { readonly [Part in PartName]: v.InferOutput<(typeof PARTS)[Part]["commands"]> };
+export type CommandsByPart = { readonly [Part in PartName]: v.InferOutput<(typeof PARTS)[Part]> };
 export type MetaCommand = CommandsByPart[PartName];
 
 const PART_OF_KIND = new Map<unknown, PartName>();
 for (const part of Object.keys(PARTS) as PartName[])
-  for (const { entries } of PARTS[part].commands.options) PART_OF_KIND.set(entries.kind.literal, part);
-
-/** True for the commands of sync and export: feeds, sources and export tasks. */
-export function isOfCopies({ kind }: MetaCommand): boolean {
-  const part = PART_OF_KIND.get(kind);
-  return part === "feeds" || part === "sources" || part === "exports";
-}
+  for (const { entries } of PARTS[part].options) PART_OF_KIND.set(entries.kind.literal, part);
 
 const FREEING_KINDS: ReadonlySet<MetaCommand["kind"]> = new Set([
   "alterStorageGroup",
@@ -76,6 +66,8 @@ const FREEING_KINDS: ReadonlySet<MetaCommand["kind"]> = new Set([
   // Read-only mode refuses deletions, and a restored cluster expires nothing before its first day is noted.
   "setMode",
   "noteFirstDay",
+  // No node serves a deletion below the minimum version.
+  "setClusterVersion",
 ]);
 
 /**
@@ -119,7 +111,7 @@ export function decodeMetaCommand(payload: Uint8Array): PartCommand & { readonly
   const fields = readObject(reader);
   reader.end();
   const part = PART_OF_KIND.get(fields["kind"]) ?? reader.fail("a command of unknown kind");
-  const command = parseWith(PARTS[part].commands, fields, "FRAME_MALFORMED", `the meta command ${fields["kind"]}`);
+  const command = parseWith(PARTS[part], fields, "FRAME_MALFORMED", `the meta command ${fields["kind"]}`);
   return { request: request.session === 0 ? undefined : request, ...({ part, command } as PartCommand) };
 }
 

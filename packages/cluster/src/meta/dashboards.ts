@@ -30,13 +30,6 @@ export function readDashboardCommand(request: object): DashboardCommand | undefi
   return result.success ? result.output : undefined;
 }
 
-/** True if the command requires the feature `dashboardCharts`. Release 0.5.0 cannot decode such a log entry. */
-export function needsDashboardCharts(command: DashboardCommand): boolean {
-  if (command.kind !== "saveDashboard") return false;
-  const { range, panels } = command.dashboard;
-  return "calendar" in range || panels.some(({ kind }) => kind === "bars" || kind === "xy");
-}
-
 interface StoredDashboards {
   /** Absent until the first one is saved. */
   readonly dashboards?: { readonly lastRevision: number; readonly list: readonly SavedDashboard[] };

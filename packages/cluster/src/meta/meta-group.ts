@@ -1,12 +1,4 @@
-import {
-  type Feature,
-  groupName,
-  META_GROUP,
-  type NodeId,
-  RingtideError,
-  supports,
-  upgradeRequired,
-} from "@ringtide/common";
+import { groupName, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { EntryKind, type RaftCore } from "@ringtide/raft";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
@@ -18,19 +10,13 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } f
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskSpace } from "../health/disk-watch.ts";
-import { decodeMetaCommand, helpsToFreeSpace, type MetaCommand, PARTS } from "./command.ts";
-import { needsDashboardCharts } from "./dashboards.ts";
+import { decodeMetaCommand, helpsToFreeSpace } from "./command.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
 const MAINTENANCE_INTERVAL_MS = 1000;
 /** A change reaches a checkpoint within this time. */
 const CHECKPOINT_INTERVAL_MS = 30_000;
-
-function needsAlertManagement(command: MetaCommand): boolean {
-  if (command.kind === "createAlert") return command.receiver === undefined;
-  return command.kind === "replaceAlert" || command.kind === "pauseAlert" || command.kind === "resumeAlert";
-}
 
 /** This node's replica of the meta group. Every node has one. */
 export class MetaGroup implements GroupReplica {
@@ -103,15 +89,7 @@ export class MetaGroup implements GroupReplica {
     switch (kind) {
       case RequestKind.WRITE: {
         // A command that cannot be decoded must not enter the log: applying it would stop the group.
-        const { part, command } = decodeMetaCommand(payload);
-        if (command.kind === "createAlert" || command.kind === "dropAlert")
-          this.#requireKnown("alerts", "does not support alerts");
-        if (needsAlertManagement(command))
-          this.#requireKnown("alertManagement", "cannot pause or replace alerts, or store one without a receiver");
-        if (command.kind === "saveDashboard" && needsDashboardCharts(command))
-          this.#requireKnown("dashboardCharts", "does not support bars, XY plots or calendar ranges in dashboards");
-        const declared = PARTS[part];
-        if ("feature" in declared) this.#requireKnown(declared.feature, declared.refusal);
+        const { command } = decodeMetaCommand(payload);
         if (this.raft.status().role === "leader")
           this.#diskSpace.require(helpsToFreeSpace(command) ? "freeing" : "schema");
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
@@ -129,17 +107,6 @@ export class MetaGroup implements GroupReplica {
           `the meta group has no files: it accepts no request of kind ${kind}`,
         );
     }
-  }
-
-  /** Only a leader that has applied all earlier entries knows the cluster version. */
-  #requireKnown(feature: Feature, refusal: string): void {
-    if (supports(this.state, feature)) return;
-    const { leaderReady, leader, self } = this.raft.status();
-    if (!leaderReady)
-      throw new RingtideError("NO_LEADER", `node ${self} is not the leader of the meta group, or is not ready yet`, {
-        details: { leader: leader === self ? 0 : leader },
-      });
-    throw upgradeRequired(feature, "the command can be used", `some nodes run a release that ${refusal}`);
   }
 
   force(termBefore: number): Promise<void> {

@@ -11,7 +11,7 @@ import {
   utf8Bytes,
   utf8Text,
 } from "@ringtide/common";
-import type { ApplyOutcome, SplitPart, WriteRules } from "@ringtide/engine";
+import type { ApplyOutcome, SplitPart } from "@ringtide/engine";
 import type { ChangeFeed, MqttRule } from "@ringtide/proto";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
@@ -276,11 +276,6 @@ export class MetaState {
   /** The newest cluster version that all members support; see `supports`. */
   get clusterVersion(): ClusterVersion {
     return this.#parts.versions.cluster;
-  }
-
-  /** The newest rules allow writes that nodes of 0.1.0 reject. */
-  get writeRules(): WriteRules {
-    return supports(this, "newestWriteRules") ? "newest" : "first release";
   }
 
   /** Sorted by code unit. */

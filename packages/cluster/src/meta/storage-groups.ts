@@ -53,8 +53,8 @@ export const STORAGE_GROUP_COMMAND = v.variant("kind", [
   ofKind("alterStorageGroup", { path: DATABASE_PATH, ...CHANGE.entries }),
   ofKind("setTtlOfPath", { path: PATH, reach: v.picklist(TTL_REACHES), ttlMs: TTL_MS }),
   /**
-   * Without `ttlMs`, the storage group's points do not expire. With `reachesBelow`, which requires the feature
-   * `ttlBelow`, the command applies to all storage groups at and below the path.
+   * Without `ttlMs`, the storage group's points do not expire. With `reachesBelow`, which only logs of cluster
+   * versions 1 and 2 omit, the command applies to all storage groups at and below the path.
    */
   v.pipe(
     ofKind("setTtl", { path: v.string(), ttlMs: TTL_MS, reachesBelow: ifValid<boolean>(v.literal(true)) }),

@@ -46,7 +46,6 @@ export class Versions implements MetaPart<VersionCommand, StoredVersions> {
   }
 
   store(): StoredVersions {
-    // The cluster version is omitted while members may run 0.1.0, which does not write it.
     return { encoderVersion: this.#encoder, ...(this.#cluster > 1 && { clusterVersion: this.#cluster }) };
   }
 

@@ -1,11 +1,11 @@
-import { type ErrorCode, type Logger, type NodeId, parseSeed, RingtideError, supports } from "@ringtide/common";
+import { type ErrorCode, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
 import { isFencedError } from "../base/fenced.ts";
 import { addressText, type MemberRecord, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { PeriodicTask } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type Identity, type IdentityFile, membersIn } from "../formation/identity.ts";
-import { distinctAddresses, meet, possibleAddresses, probe } from "../formation/meet.ts";
+import { distinctAddresses, meet, possibleAddresses, probe, requireSupportedReleaseAt } from "../formation/meet.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -84,7 +84,7 @@ export class AddressBook {
     });
   }
 
-  /** Records the address that a member sent with a call. Nodes of release 0.1.0 send none. */
+  /** Records the address that a member sent with a call. */
   heard({ id, uuid }: MemberRecord, address: string | undefined): void {
     const addresses = parseSeed(address ?? "");
     if (addresses === undefined || id === this.#parts.membership.self) return;
@@ -169,7 +169,7 @@ export class AddressBook {
   async checkReachable(newUuid: string, addresses: NodeAddresses): Promise<void> {
     const { options, identity } = this.#parts;
     const found = await meet(addresses, options, identity.now, { timeoutMs: JOIN_HELLO_TIMEOUT_MS });
-    if (found?.nodeUuid === newUuid) return;
+    if (found?.nodeUuid === newUuid) return requireSupportedReleaseAt(addresses, options);
     const at = addressText(addresses);
     if (found !== undefined)
       throw new RingtideError(
@@ -184,8 +184,13 @@ export class AddressBook {
 
   /** The search does not wait for the update of the plan, which may need the missing members for a majority. */
   tick(): void {
-    this.#searchTask.tick();
+    this.search();
     this.#publishTask.tick();
+  }
+
+  /** Looks for missing members, if that is due. */
+  search(): void {
+    this.#searchTask.tick();
   }
 
   async #searchOrReportFence(): Promise<void> {
@@ -203,9 +208,9 @@ export class AddressBook {
     const { self } = membership;
     const record = state.members.find(({ id }) => id === self);
     const isCatchingUp = state.appliedIndex < (identity.now.known?.index ?? 0);
-    if (record === undefined || isCatchingUp || !supports(state, "plan")) return;
+    if (record === undefined || isCatchingUp) return;
     const { addresses, location, weight = 1 } = options;
-    if (supports(state, "weights") && (record.weight ?? 1) !== weight)
+    if ((record.weight ?? 1) !== weight)
       await coordinator.writeMeta(undefined, { kind: "setWeight", node: self, weight });
     if (addressText(record.addresses) === addressText(addresses) && record.location === location) return;
     await coordinator.writeMeta(undefined, {
@@ -213,7 +218,7 @@ export class AddressBook {
       node: self,
       addresses,
       ...(location !== undefined && { location }),
-      ...(supports(state, "swappedAddresses") && { mayShare: true }),
+      mayShare: true,
     });
   }
 

@@ -1,13 +1,4 @@
-import {
-  type Disk,
-  hasCode,
-  META_GROUP,
-  makeDirectory,
-  type NodeId,
-  RingtideError,
-  sleep,
-  syncOften,
-} from "@ringtide/common";
+import { type Disk, hasCode, META_GROUP, makeDirectory, RingtideError, syncOften } from "@ringtide/common";
 import { RaftLog } from "@ringtide/raftlog";
 import { isFencedError } from "../base/fenced.ts";
 import { directoriesOf } from "../base/group-disks.ts";
@@ -46,11 +37,7 @@ import { PeerServices } from "./peer-services.ts";
 import { setAside } from "./replaced-directory.ts";
 import { RunningCluster } from "./running-cluster.ts";
 import { ensureWholeStore } from "./store-rebuild.ts";
-
-const VERSION_POLL_MS = 20;
-const VERSION_AGREED_WITHIN_MS = 5000;
-/** Applies when all members have reported a newer version, so that only a slow election or disk delays the agreement. */
-const VERSION_COMMITTED_WITHIN_MS = 30_000;
+import { requireSupportedHold, untilCommonVersion, untilMinimumVersion, type VersionWait } from "./version-wait.ts";
 
 /** Starts and stops the cluster side of a node: its data directory, its replicas and its internal ports. */
 export class ClusterNode {
@@ -71,7 +58,8 @@ export class ClusterNode {
    * and waits for that until `signal` aborts. With a formation record, it restarts from disk regardless of the seed
    * list. With a damaged key-value store, it waits for other replicas and rebuilds the store from them. Throws
    * DATA_DIR_IN_USE, DATA_DIR_FOREIGN, DATA_DIR_STALE, ADDRESS_IN_USE, ALREADY_FORMED, CONFIG_MISMATCH,
-   * CLUSTER_MISMATCH, NODE_REMOVED, DISK_CORRUPT, or DISK_NOT_FOUND for a disk that is not mounted.
+   * CLUSTER_MISMATCH, NODE_REMOVED, DISK_CORRUPT, DISK_NOT_FOUND for a disk that is not mounted, or the errors of
+   * `untilMinimumVersion`.
    */
   static async start(options: ClusterOptions, signal: AbortSignal): Promise<ClusterNode> {
     try {
@@ -97,6 +85,7 @@ export class ClusterNode {
     const store = await NodeStore.open({ ...ports, dataDirectory: options.dataDirectory }); // locks the directory
     let peerServices: PeerServices | undefined;
     let log: RaftLog | undefined;
+    let running: RunningCluster | undefined;
     try {
       if (store.damage !== undefined) await requireIdentity(disk, options.dataDirectory, store.damage);
       const found = await loadIdentity(disk, options.dataDirectory, random);
@@ -104,8 +93,9 @@ export class ClusterNode {
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
       const identity = new IdentityFile(disk, options.dataDirectory, found);
       if (found.isFenced) await reviewFence(options, self, identity, signal);
-      const timeFile = await openTimeFile(options, found);
+      if (found.formation === undefined) requireSupportedHold(options, 1);
       const generations = await checkWithMembers(options, identity);
+      const timeFile = await openTimeFile(options, found);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
       const disks = await openDisks(options, identity, diskWatch);
@@ -134,9 +124,8 @@ export class ClusterNode {
         diskWatch,
         syncs,
       });
-      peerServices.run(cluster);
-      cluster.start();
-      if (found.formation === undefined) await versionAgreed(cluster, options, signal);
+      running = cluster;
+      await run({ cluster, options, identity, signal }, peerServices, found.formation === undefined);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
       if (found.formation !== undefined) warnOfFlags(options, membersIn(identity.now).length);
       logger.info("node started", {
@@ -147,7 +136,7 @@ export class ClusterNode {
       return new ClusterNode(options, cluster, peerServices, store);
     } catch (error) {
       await peerServices?.close(0);
-      await log?.close();
+      await (running ?? log)?.close();
       await store.close();
       throw error;
     }
@@ -191,6 +180,21 @@ async function acceptStaleCopy(options: ClusterOptions, stale: Identity): Promis
   options.ports.logger.warn(
     "stale data directory accepted, as requested; its replicas do not vote until they have caught up. Groups without another majority wait for nodetool force-quorum",
   );
+}
+
+/** Starts the timer and the internal ports, and resolves when the cluster version lets the node serve. */
+async function run(
+  start: Omit<VersionWait, "olderMember">,
+  peerServices: PeerServices,
+  isFirstStart: boolean,
+): Promise<void> {
+  const { cluster, options } = start;
+  requireSupportedHold(options, cluster.metaState.clusterVersion);
+  peerServices.run(cluster);
+  cluster.start();
+  const wait = { ...start, olderMember: () => peerServices.olderMember };
+  await untilMinimumVersion(wait);
+  if (isFirstStart) await untilCommonVersion(wait);
 }
 
 /** A member ignores these flags, but a start with an empty data directory would not, as when a disk is not mounted. */
@@ -357,22 +361,6 @@ function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Id
   const theirs = record.slotStrategy;
   if (theirs.slotCount !== mine.slotCount) foreign("slot_count", theirs.slotCount, mine.slotCount);
   if (theirs.salt !== mine.salt) foreign("slot_salt", theirs.salt, mine.salt);
-}
-
-/**
- * Waits until the members of a new cluster have agreed on the cluster version. An earlier client would be told to
- * upgrade the nodes. The wait is limited, because a cluster with a node of release 0.1.0 stays at version 1.
- */
-async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, signal: AbortSignal): Promise<void> {
-  const { clock } = options.ports;
-  const startMs = clock.monotonicMs();
-  const knowsNewer = (id: NodeId) =>
-    ((id === cluster.self ? options : cluster.peers.livenessOf(id))?.clusterVersion ?? 1) > 1;
-  while (cluster.metaState.clusterVersion === 1 && !signal.aborted) {
-    const isDue = cluster.members.every(({ id }) => knowsNewer(id));
-    if (clock.monotonicMs() - startMs >= (isDue ? VERSION_COMMITTED_WITHIN_MS : VERSION_AGREED_WITHIN_MS)) return;
-    await sleep(clock, VERSION_POLL_MS);
-  }
 }
 
 /** Returns the record of the node's cluster. With an empty data directory, it first forms or joins the cluster. */

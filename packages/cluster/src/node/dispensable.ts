@@ -111,7 +111,7 @@ export function requireOtherHolder(facts: MemberFacts, node: NodeId, heldVersion
 }
 
 /** True if a node keeps the cluster at or below `clusterVersion`, by its hold or by its release. */
-function preventsSwitch({ heldVersion, version = "0.1.0" }: NodeStatus, clusterVersion: number): boolean {
+function preventsSwitch({ heldVersion, version = VERSION }: NodeStatus, clusterVersion: number): boolean {
   const limit = heldVersion ?? HELD_VERSIONS[version];
   return limit === undefined ? version !== VERSION : limit <= clusterVersion;
 }

@@ -1,4 +1,4 @@
-import { type NodeId, RingtideError, sleep, supports } from "@ringtide/common";
+import { type NodeId, RingtideError, sleep } from "@ringtide/common";
 import type { MemberRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { PeriodicTask } from "../base/periodic-task.ts";
@@ -44,7 +44,7 @@ export class Fence {
       failureMessage: "failed to mark a fenced node as lost in the plan; retrying",
       logFields: () => ({ node: this.#unmarkedNode() }),
       retryMs: RETRY_MS,
-      isWanted: () => this.#unmarkedNode() !== undefined && supports(parts.state, "lostNodes"),
+      isWanted: () => this.#unmarkedNode() !== undefined,
       run: () => this.#markLost(),
     });
   }

@@ -1,4 +1,4 @@
-import { asRingtideError, groupName, META_GROUP, type NodeId, RingtideError, supports } from "@ringtide/common";
+import { asRingtideError, groupName, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { encodeMessage, type ForceReport, ForceRequest } from "@ringtide/proto";
 import { holdersOf, type NodeRecord, type StoredGroup } from "../base/members.ts";
 import type { NodeStatus } from "../base/status.ts";
@@ -43,7 +43,8 @@ export async function forceQuorum(cluster: RunningCluster, options: ForceOptions
   const nodes = nodesToFence(cluster, survey, options);
   const fenced = nodes.map(({ id }) => id);
   requireNamed(cluster, survey, fenced);
-  const fencing = await requestFence(cluster, survey.survivors, { step: "check", nodes });
+  const fencing = survey.survivors;
+  await requestFence(cluster, fencing, { step: "check", nodes });
   if (!isTrial) {
     const facts = { nodes: cluster.members, groups: survey.withoutSurvivor, statuses: survey.statuses };
     if (!acceptsLoss) requireOtherCopies(facts, fenced);
@@ -147,20 +148,17 @@ function requireNamed(cluster: RunningCluster, survey: Survey, fenced: readonly 
   }
 }
 
-/** Returns the survivors that served the request. The others run a release without fencing. */
 async function requestFence(
   cluster: RunningCluster,
   survivors: readonly NodeId[],
   request: FenceRequest,
-): Promise<readonly NodeId[]> {
-  const responses = survivors.map(async (node): Promise<readonly NodeId[]> => {
+): Promise<void> {
+  const responses = survivors.map(async (node): Promise<void> => {
     try {
       if (node === cluster.self) await cluster.fence.serve(request);
       else await FENCE_CALL.send(cluster.transport.metaConnection(node), request, FENCE_TIMEOUT_MS);
-      return [node];
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      if (code === "UNSUPPORTED") return [];
       if (code === "NODE_NOT_LOST") throw error;
       throw new RingtideError(
         code,
@@ -169,7 +167,7 @@ async function requestFence(
       );
     }
   });
-  return (await Promise.all(responses)).flat();
+  await Promise.all(responses);
 }
 
 async function force(cluster: RunningCluster, { group, node, term }: LostGroup): Promise<void> {
@@ -180,9 +178,9 @@ async function force(cluster: RunningCluster, { group, node, term }: LostGroup):
 
 /** Moves the group to one node, which starts it empty. Placement then adds the other replicas. */
 async function recreate(cluster: RunningCluster, { group }: StoredGroup, node: NodeId): Promise<void> {
-  const { coordinator, metaState, transport } = cluster;
-  const move = { kind: "moveGroup", group, home: node, wanted: [node] } as const;
-  await coordinator.writeMeta(undefined, supports(metaState, "lostNodes") ? { ...move, cancelsSplit: true } : move);
+  const { coordinator, transport } = cluster;
+  const move = { kind: "moveGroup", group, home: node, wanted: [node], cancelsSplit: true } as const;
+  await coordinator.writeMeta(undefined, move);
   if (node === cluster.self) await cluster.recreateHere(group);
   else await RECREATE_CALL.send(transport.metaConnection(node), { group }, FORCE_TIMEOUT_MS);
 }

@@ -21,8 +21,6 @@ export interface GroupTickerOptions {
   readonly pace: GroupPace;
   readonly others: () => readonly NodeId[];
   readonly isInLeaderSite: (node: NodeId) => boolean;
-  /** Whether all members understand sparse heartbeats. */
-  readonly allowsSparse: () => boolean;
   readonly peers: Peers;
   readonly transport: Pick<Transport, "heartbeatIfSilent">;
   readonly health: NodeHealth;
@@ -70,12 +68,12 @@ export class GroupTicker {
 
   #tick(lateMs: number): void {
     if (this.#closed) return;
-    const { transport, pace, peers, replicas, allowsSparse, tickGroups } = this.#options;
+    const { transport, pace, peers, replicas, tickGroups } = this.#options;
     const others = this.#options.others();
     peers.links.tick(pace.tickMs, others);
     this.#compareSpeed(others);
     this.#stepDownIfStalled(lateMs);
-    if (allowsSparse()) this.#rates.update(replicas);
+    this.#rates.update(replicas);
     transport.heartbeatIfSilent(this.#rates);
     this.#lookForSilence(others);
     tickGroups();

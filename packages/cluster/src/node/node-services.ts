@@ -22,7 +22,7 @@ import { SourceContacts } from "../health/source-contacts.ts";
 import { SyncClientErrors } from "../health/sync-client-errors.ts";
 import type { TimeFile } from "../health/time-file.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
-import { type PeerGenerations, Transport, type TransportOptions } from "../transport/transport.ts";
+import { type PeerGenerations, Transport } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
 import { ReplicaFiles, type StateGuard } from "./replica-files.ts";
 
@@ -93,7 +93,10 @@ export function createServices(
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
     onRefusal: (peer, group) => replicas.refused(peer, group),
-    onRemoved: ifProven(options, identity, onRemoved),
+    // A removal that no member has reported is ignored. The address book then names the node that did.
+    onRemoved: (error) => {
+      if (provesRemoval(error, identity.now)) onRemoved(error);
+    },
   });
   transport.setMembers(membership.list);
   const files = new ReplicaFiles({ options, self, replicas, replicaHealth, transport, disks, diskWatch, time }, guard);
@@ -133,19 +136,6 @@ function generationsOfPeers(generations: Generations, membership: Membership): P
       generations.hear(uuidOf(peer), generation);
       generations.met(heardOfThis);
     },
-  };
-}
-
-/** Ignores a removal that no member has reported. The address book then names the node that did. */
-function ifProven(
-  options: ClusterOptions,
-  identity: IdentityFile,
-  onRemoved: (error: unknown) => void,
-): TransportOptions["onRemoved"] {
-  return (error, from) => {
-    void provesRemoval(error, from, options, identity.now).then((isProven) => {
-      if (isProven) onRemoved(error);
-    });
   };
 }
 

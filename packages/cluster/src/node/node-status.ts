@@ -124,7 +124,7 @@ export class NodeStatuses {
     return this.#start.options.history?.() ?? { ageMs: 0, samples: [] };
   }
 
-  /** The history is undefined for a member that does not respond within 1 s, or runs 0.3 or earlier. */
+  /** The history is undefined for a member that does not respond within 1 s. */
   async histories(): Promise<ReadonlyMap<NodeId, ReceivedHistory | undefined>> {
     const members = this.#services.membership.list.filter(({ isLost, isDead }) => !(isLost || isDead));
     return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#historyOf(id)] as const)));

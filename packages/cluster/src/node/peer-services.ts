@@ -33,6 +33,7 @@ import { USAGE_CALL } from "../coordinator/usage.ts";
 import type { Generations } from "../formation/generations.ts";
 import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
 import type { JoinResponse } from "../formation/join.ts";
+import { olderReleaseError } from "../formation/older-release.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import { CONTENT_CALL } from "../repair/comparison.ts";
 import { EXAMINE_CALL } from "../repair/examination.ts";
@@ -133,6 +134,8 @@ export class PeerServices {
   #running: RunningCluster | undefined;
   /** Groups whose replica this node has lost, and fetches from other nodes during startup. */
   #lost: ReadonlySet<GroupNumber> = new Set();
+  /** The members that have called with a release that is too old. */
+  readonly #olderMembers = new Set<NodeId>();
 
   constructor(
     options: ClusterOptions,
@@ -181,6 +184,19 @@ export class PeerServices {
     this.#running = cluster;
   }
 
+  /** A member that has called with a release that is too old, if there is one. */
+  get olderMember(): NodeId | undefined {
+    return this.#olderMembers.values().next().value;
+  }
+
+  #refuseOlder(node: NodeId): RingtideError {
+    const error = olderReleaseError(`node ${node}`);
+    if (!this.#olderMembers.has(node))
+      this.#options.ports.logger.error("refusing the calls of a member", { code: error.code, reason: error.message });
+    this.#olderMembers.add(node);
+    return error;
+  }
+
   #authorize(caller: Caller): void {
     if ((caller.metadata["ringtide-secret"] ?? "") !== this.#options.internalSecret) {
       throw new RingtideError("UNAUTHENTICATED", `${caller.remote} sent a wrong internal_secret`);
@@ -210,8 +226,8 @@ export class PeerServices {
   }
 
   /**
-   * Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller, and
-   * NET_UNREACHABLE if the call is meant for another node.
+   * Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller,
+   * UNSUPPORTED if its release is too old, and NET_UNREACHABLE if the call is meant for another node.
    */
   #member(caller: Caller): { readonly cluster: RunningCluster; readonly from: NodeId } {
     this.#rejectFenced(caller.metadata["ringtide-uuid"]);
@@ -239,6 +255,7 @@ export class PeerServices {
         `${remote} claims to be node ${from}, but its data directory is not that node's`,
       );
     }
+    if (!(RECEIVER_KEY in metadata)) throw this.#refuseOlder(from);
     // A misdirected call shows where its caller is, too. Nodes with rotated addresses find each other this way.
     cluster.addressBook.heard(member, address);
     this.#rejectMisdirected(caller);
@@ -269,7 +286,7 @@ export class PeerServices {
   }
 
   async #join(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
-    if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
+    if (this.#running?.hasMinimumVersion !== true) throw new RingtideError("NOT_FORMED", "this node is starting");
     const answer = await admitNode(this.#running, this.#self, request, caller.remote);
     if (answer === undefined) return encodeJson({});
     return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinResponse);
@@ -286,6 +303,8 @@ export class PeerServices {
         serveForward(stream, (request) => {
           // The stream may be older than the fence.
           this.#rejectFenced(caller.metadata["ringtide-uuid"]);
+          if (port === "data" && !cluster.hasMinimumVersion)
+            throw new RingtideError("NO_LEADER", `node ${cluster.self} is waiting for the cluster version`);
           return cluster.coordinator.serve(request, this.#options.writeTimeoutMs);
         });
       },

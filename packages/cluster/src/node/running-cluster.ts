@@ -1,10 +1,11 @@
-import { type GroupNumber, groupName, type NodeId, RingtideError, supports } from "@ringtide/common";
+import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, FlushThread, IndexCache } from "@ringtide/engine";
 import type { ClusterApi, ClusterData } from "../api.ts";
 import type { LivenessReport } from "../base/liveness-report.ts";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
+import { MIN_CLUSTER_VERSION } from "../base/version.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
 import { MetaFreshness } from "../coordinator/meta-freshness.ts";
@@ -43,6 +44,7 @@ import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
+import { versionTasks } from "../tasks/version-task.ts";
 import type { Transport } from "../transport/transport.ts";
 import { trashForArchive } from "../undo/archived-trash.ts";
 import { ClusterDeletions } from "../undo/cluster-deletions.ts";
@@ -98,7 +100,8 @@ export class RunningCluster implements ClusterApi {
   readonly #states: StateWatch;
   readonly #scrub: Scrub;
   /** Periodic tasks that run only while this node leads the meta group. */
-  readonly #tasks: LeaderTask[] = [];
+  readonly #tasks: readonly LeaderTask[];
+  readonly #versionTasks: readonly LeaderTask[];
   readonly #ownTasks: LeaderTask[] = [];
   readonly #ticker: GroupTicker;
   readonly #follower: PlanFollower;
@@ -135,8 +138,6 @@ export class RunningCluster implements ClusterApi {
     this.queries = new NodeQueries({ ...common, transport });
     this.data = new DataRouter({
       ...common,
-      time,
-      clusterStatus: statuses,
       schemaOf: (group) => replicas.get(group)?.storage?.schema,
       reader: this.coordinator.reader,
       expiry: this.expiry,
@@ -169,9 +170,9 @@ export class RunningCluster implements ClusterApi {
     const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
-    this.#tasks.push(
-      ...leaderTasks({ ...common, peers, absences, time, livenessOf: (id) => this.#versionsOf(id), statuses }),
-    );
+    const tasks = { ...common, peers, absences, time, livenessOf: (id: NodeId) => this.#versionsOf(id), statuses };
+    this.#versionTasks = versionTasks(tasks);
+    this.#tasks = [...leaderTasks(tasks), ...this.#versionTasks];
     this.#ticker = this.#createTicker();
   }
 
@@ -198,10 +199,10 @@ export class RunningCluster implements ClusterApi {
   }
 
   #createMoves(): DiskMoves {
-    const { metaState, trash } = this;
+    const { trash } = this;
     const isBeingRepaired = (group: GroupNumber) =>
       this.jobs.isRunningHere || this.#services.replicaHealth.differs(group) || this.snapshots.isReplacing(group);
-    return new DiskMoves({ ...this.#start, ...this.#services, metaState, trash, guard: this.#guard, isBeingRepaired });
+    return new DiskMoves({ ...this.#start, ...this.#services, trash, guard: this.#guard, isBeingRepaired });
   }
 
   #createTrash(): Trash {
@@ -225,7 +226,6 @@ export class RunningCluster implements ClusterApi {
       pace: options,
       others: () => membership.others,
       isInLeaderSite: (node) => membership.isInLeaderSite(node),
-      allowsSparse: () => supports(this.metaState, "sparseHeartbeats"),
       onSilence: (peer, port) => {
         replicas.wake(peer, port);
         this.coordinator.rerouteWrites(peer, port);
@@ -389,6 +389,10 @@ export class RunningCluster implements ClusterApi {
     const nowMs = this.#start.options.ports.clock.monotonicMs();
     if (nowMs < this.#nextQuietMs && this.#replicas.areQuiet) return;
     this.#nextQuietMs = nowMs + QUIET_INTERVAL_MS;
+    if (!this.hasMinimumVersion) {
+      this.#tickBelowMinimum();
+      return;
+    }
     this.time.tick();
     this.absences.tick();
     this.metaFreshness.tick();
@@ -410,6 +414,20 @@ export class RunningCluster implements ClusterApi {
     for (const task of this.#ownTasks) task.tick();
     for (const replica of this.#replicas) replica.tick();
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();
+  }
+
+  /** Runs only what the meta group needs to switch the version. Data groups follow a leader, but never campaign. */
+  #tickBelowMinimum(): void {
+    this.transport.setMembers(this.members);
+    this.addressBook.search();
+    this.#start.generations.task.tick();
+    this.#meta.tick();
+    if (this.#meta.raft.status().leaderReady) for (const task of this.#versionTasks) task.tick();
+  }
+
+  /** Until this is true, the node must not serve clients, or write to a data group. */
+  get hasMinimumVersion(): boolean {
+    return this.metaState.clusterVersion >= MIN_CLUSTER_VERSION;
   }
 
   /** Sets the timeouts and limits for calls that start from now on. */

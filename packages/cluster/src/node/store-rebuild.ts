@@ -182,11 +182,10 @@ class StoreRebuild {
       lostBy.delete(peer);
       return `its checkpoint has not reached ${fromIndex}, where this node's log begins`;
     } catch (error) {
-      const { signal, members, options, identity } = this.#parts;
+      const { signal, identity } = this.#parts;
       signal.throwIfAborted();
       const known = asRingtideError(error);
-      const { addresses } = members.to(peer);
-      if (known.code === "NODE_REMOVED" && (await provesRemoval(known, addresses, options, identity))) throw known;
+      if (known.code === "NODE_REMOVED" && provesRemoval(known, identity)) throw known;
       // NOT_LEADER means that the node is running without a replica, so it cannot help either.
       if (isLostReplica(known, group) || known.code === "NOT_LEADER") lostBy.add(peer);
       return `${known.code}: ${known.message}`;

@@ -10,7 +10,6 @@ import {
   type Logger,
   type NodeId,
   sleep,
-  supports,
 } from "@ringtide/common";
 import type { Content } from "@ringtide/engine";
 import { type ContentStanding, type Contents, contentStanding } from "../base/content-difference.ts";
@@ -46,7 +45,7 @@ interface ComparisonParts {
   readonly self: NodeId;
   readonly transport: { bulkConnection(node: NodeId): Pick<Connection, "unary"> };
   readonly replicas: { get(group: GroupNumber): Pick<GroupReplica, "storage" | "raft"> | undefined };
-  readonly metaState: Pick<MetaState, "clusterVersion" | "table" | "membersOf">;
+  readonly metaState: Pick<MetaState, "table" | "membersOf">;
   readonly coordinator: Pick<Coordinator, "digestContents" | "isAlive">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -96,7 +95,7 @@ export class Comparison {
   async #compare(group: GroupNumber, deadline: Deadline): Promise<ComparedGroup> {
     const { metaState, coordinator, clock, logger } = this.#parts;
     let found = this.#nothing(group);
-    for (let attempt = 0; attempt < ATTEMPTS && !deadline.isOver && supports(metaState, "contentDigests"); attempt++) {
+    for (let attempt = 0; attempt < ATTEMPTS && !deadline.isOver; attempt++) {
       if (attempt > 0) await sleep(clock, Math.min(PAUSE_MS, deadline.leftMs));
       const members = metaState.membersOf(group);
       // Without a majority, no leader will be elected within the time limit of this call.

@@ -10,8 +10,6 @@ import {
   type NodeId,
   RingtideError,
   sleep,
-  supports,
-  upgradeRequired,
 } from "@ringtide/common";
 import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
@@ -149,7 +147,6 @@ export class Losses {
    */
   async accept({ file, lossId, losesOthers }: LossCommand): Promise<AcceptedLoss> {
     const { metaState, membership } = this.#parts;
-    if (!supports(metaState, "replacedFiles")) throw upgradeRequired("replacedFiles", "losses can be accepted");
     const looks = new Map(
       await Promise.all(membership.list.map(async ({ id }) => [id, await this.#look(id, file)] as const)),
     );

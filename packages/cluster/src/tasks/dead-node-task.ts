@@ -1,4 +1,4 @@
-import { type NodeId, supports } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
 import { MAX_MAINTENANCE_DAYS, type NodeRecord, type Probation } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -36,7 +36,6 @@ export class DeadNodeTask extends PeriodicTask {
       name: "dead_nodes",
       failureMessage: "failed to record the state of a node; retrying",
       intervalMs: INTERVAL_MS,
-      isWanted: () => supports(parts.state, "deadNodes"),
       run: () => this.#round(),
     });
     this.#parts = parts;
@@ -72,8 +71,8 @@ export class DeadNodeTask extends PeriodicTask {
 
   /** A probation that ends far beyond its length began before the clocks were set back, or the setting was lowered. */
   async #limitProbation({ id: node, probation }: NodeRecord, nowMs: number): Promise<void> {
-    const { state, options, logger } = this.#parts;
-    if (probation === undefined || probation.returns <= 1 || !supports(state, "shortenedProbations")) return;
+    const { options, logger } = this.#parts;
+    if (probation === undefined || probation.returns <= 1) return;
     // The setting 0 turns the marking of dead nodes off, and says nothing about the length.
     const lengthMs = probationMs(probation.returns, options.deadNodeAfterMs) || MAX_PROBATION_MS;
     if (probation.untilMs - nowMs <= 2 * lengthMs) return;
@@ -113,7 +112,6 @@ export class DeadNodeTask extends PeriodicTask {
 
 /** Returns why the replicas of a silent node are not replaced for now, however long it stays silent. */
 export function replacementObstacle(node: NodeRecord, state: MetaState, absences: Absences): string | undefined {
-  if (!supports(state, "deadNodes")) return "the upgrade to 0.5.0 is not finished";
   if (node.maintenanceUntilMs !== undefined) return "it is in maintenance";
   if (!node.isDead && !Number.isFinite(absences.remainingMs(node.id))) return "dead_node_after_ms is 0";
   if (state.plan.isPaused) return "moves are paused";

@@ -2,7 +2,6 @@ import {
   FOREVER_MS,
   PathPattern,
   type Precision,
-  supports,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
@@ -84,9 +83,7 @@ export class Expiry {
 
   /** The time that reads use to hide expired points. Undefined while it is unknown. */
   get nowMs(): number | undefined {
-    const { options, time, metaState } = this.#parts;
-    // Nodes of release 0.1.0 use their own wall clocks, and do not send them in heartbeats.
-    return supports(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
+    return this.#parts.time.agreedMs;
   }
 
   /** The expired points that reads hide. */

@@ -15,7 +15,6 @@ import { ExpireDeletionsTask } from "./expire-deletions-task.ts";
 import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
 import { SizeSplitTask } from "./size-split-task.ts";
-import { VersionTask } from "./version-task.ts";
 
 /** Cluster-wide work that the leader of the meta group does. A former leader may repeat a step late. */
 export interface LeaderTask {
@@ -49,28 +48,5 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
       diskLevelOf: (node) => livenessOf(node)?.diskLevel,
     }),
     new SizeSplitTask({ ...parts, groupSplitBytes: options.minGroupsPerNode === 0 ? 0 : options.groupSplitBytes }),
-    new VersionTask({
-      ...parts,
-      name: "encoder_version",
-      subject: "encoder",
-      current: (state) => state.encoderVersion,
-      knownBy: (member) => {
-        const newest = livenessOf(member)?.encoderVersion;
-        // Only the cluster version keeps nodes of earlier releases from joining, so it has to switch first.
-        return newest !== undefined && newest > 2 && parts.state.clusterVersion < 4 ? 2 : newest;
-      },
-      command: (version) => ({ kind: "setEncoderVersion", version }),
-    }),
-    new VersionTask({
-      ...parts,
-      name: "cluster_version",
-      subject: "version of the cluster",
-      current: (state) => state.clusterVersion,
-      knownBy: (member) => {
-        const liveness = livenessOf(member);
-        return liveness?.heldVersion ?? liveness?.clusterVersion;
-      },
-      command: (version) => ({ kind: "setClusterVersion", version }),
-    }),
   ];
 }

@@ -7,7 +7,6 @@ import {
   type Logger,
   META_GROUP,
   type NodeId,
-  supports,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import type { RaftStatus } from "@ringtide/raft";
@@ -119,14 +118,9 @@ export class MembersTask {
   }
 
   #tellSplit(group: GroupNumber, { epoch: index, slots = [] }: Pick<ReplicaStorage, "epoch" | "slots">): void {
-    const { state } = this.#parts;
-    const { table } = state;
-    const after = table.afterSplit(group, index, slots);
-    if (after === undefined) return;
-    const isPlanned = after.plan(group)?.parts !== table.plan(group)?.parts;
-    if (supports(state, "splitSlots")) this.#tell(group, { kind: "groupSplit", group, index, slots });
-    // Older members treat any such command as the planned split.
-    else if (isPlanned) this.#tell(group, { kind: "groupSplit", group, index });
+    const { table } = this.#parts.state;
+    if (table.afterSplit(group, index, slots) !== undefined)
+      this.#tell(group, { kind: "groupSplit", group, index, slots });
   }
 
   #look(raft: RaftGroup): void {
@@ -160,7 +154,6 @@ export class MembersTask {
   wantedMetaVoters(voters: readonly NodeId[], silent: readonly NodeId[]): readonly NodeId[] {
     const { state } = this.#parts;
     const { metaMembers, replicas, leaderSites } = state.plan;
-    if (!supports(state, "metaVoters")) return metaMembers;
     const meta = Array.from(this.#parts.replicas)
       .find(({ raft }) => raft.group === META_GROUP)
       ?.raft.status();

@@ -1,7 +1,7 @@
 import { trashBytesIn } from "../base/status.ts";
 /* Derives the planner's input from the cluster plan and the nodes' statuses: the size of each group, and each node's room. */
 
-import { type NodeId, supports } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
 import { type DataGroupPlan, isInLeaderSite, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { placeOf } from "../base/spread.ts";
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "../base/status.ts";
@@ -18,7 +18,6 @@ export interface PlannedCluster {
   readonly nodes: readonly NodeRecord[];
   readonly replicas: number;
   readonly leaderSites?: readonly string[];
-  readonly clusterVersion?: number;
   /** The cluster time. Without it, every probation counts as over. */
   readonly nowMs?: number;
   readonly groups: readonly PlannedGroup[];
@@ -40,13 +39,9 @@ const MAX_DISK_USE = 0.85;
 const SMALL_SHARE = 0.1;
 const NOTHING: Room = { bytes: 0, series: 0 };
 
-export function plannedCluster({
-  plan,
-  table,
-  clusterVersion,
-}: Pick<MetaState, "plan" | "table" | "clusterVersion">): PlannedCluster {
+export function plannedCluster({ plan, table }: Pick<MetaState, "plan" | "table">): PlannedCluster {
   const groups = table.groups.map((group) => ({ ...group, slots: table.slotsOf(group.group) }));
-  return { nodes: plan.nodes, replicas: plan.replicas, leaderSites: plan.leaderSites, clusterVersion, groups };
+  return { nodes: plan.nodes, replicas: plan.replicas, leaderSites: plan.leaderSites, groups };
 }
 
 export function placementInput(
@@ -54,15 +49,12 @@ export function placementInput(
   statuses: Statuses,
 ): { readonly groups: readonly PlaceableGroup[]; readonly nodes: readonly PlaceableNode[] } {
   const measured = cluster.groups.map((plan) => measure(plan, statuses));
-  // A meta leader of an older release balances replica counts, and would undo moves by size.
-  const isBySize = supports(cluster, "weights");
   const areGroupsYoung = measured.every(({ sizeBytes }) => sizeBytes <= YOUNG_GROUP_BYTES);
-  const isAnyLarge = isBySize && !areGroupsYoung;
-  const usesBytes = isAnyLarge && !measured.some(({ isUncleaned }) => isUncleaned);
+  const usesBytes = !areGroupsYoung && !measured.some(({ isUncleaned }) => isUncleaned);
   const meanSlots = cluster.groups.reduce((sum, { slots }) => sum + slots, 0) / cluster.groups.length;
   const groups = measured.map(({ plan, sizeBytes, series }): PlaceableGroup => {
     // Slot counts that differ only by rounding are no reason for a move.
-    const share = isBySize && Math.abs(plan.slots - meanSlots) >= 1 ? plan.slots / meanSlots : 1;
+    const share = Math.abs(plan.slots - meanSlots) >= 1 ? plan.slots / meanSlots : 1;
     const assumedBytes = Math.round(share * YOUNG_GROUP_BYTES);
     const members = plan.wanted ?? plan.members;
     return {
@@ -77,7 +69,7 @@ export function placementInput(
   });
   // A group without a running replica may be of any size, and would change what counts as balanced.
   const isAnyOffline = groups.some(({ isOffline }) => isOffline);
-  const unknown = new Set(isAnyLarge ? nodesOfUnknownLoad(measured) : []);
+  const unknown = new Set(areGroupsYoung ? [] : nodesOfUnknownLoad(measured));
   const incoming = incomingOf(measured, statuses);
   const { nowMs = Number.POSITIVE_INFINITY } = cluster;
   const nodes = cluster.nodes.map((node): PlaceableNode => {

@@ -1,4 +1,4 @@
-import { groupName, type NodeId, supports } from "@ringtide/common";
+import { groupName, type NodeId } from "@ringtide/common";
 import { areSame, type DataGroupPlan, holdersOf, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
@@ -84,14 +84,14 @@ export class PlacementTask extends PeriodicTask {
   /** The plan, and what the heartbeats say about the nodes. */
   #inputs(): string {
     const { state, absences, diskLevelOf, time } = this.#parts;
-    const { plan, table, clusterVersion } = state;
+    const { plan, table } = state;
     const nodes = plan.nodes.map((node) => [
       node,
       absences.isSilent(node.id),
       diskLevelOf(node.id),
       isOnProbation(node, time.nowMs),
     ]);
-    return JSON.stringify([clusterVersion, plan.replicas, plan.isPaused, plan.leaderSites, nodes, table.groups]);
+    return JSON.stringify([plan.replicas, plan.isPaused, plan.leaderSites, nodes, table.groups]);
   }
 
   /** Returns "poll" while it waits for something that only the statuses show, such as the cleaning after a split. */
@@ -99,7 +99,7 @@ export class PlacementTask extends PeriodicTask {
     const { state, coordinator, absences } = this.#parts;
     const { plan } = state;
     const waitsForSplits = this.#waitsForSplits();
-    if (!supports(state, "plan") || plan.isPaused) return "idle";
+    if (plan.isPaused) return "idle";
     if (await this.#revertAbandonedMove()) return "poll";
     const hasDeadReplicas = plan.nodes.some(({ id, isDead }) => isDead && plan.isUsed(id));
     if (!hasDeadReplicas && (waitsForSplits || (await this.#splitIfNeeded()))) return "poll";

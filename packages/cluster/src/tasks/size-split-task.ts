@@ -1,4 +1,4 @@
-import { groupName, type NodeId, supports } from "@ringtide/common";
+import { groupName, type NodeId } from "@ringtide/common";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -49,7 +49,7 @@ export class SizeSplitTask extends PeriodicTask {
       this.#isFirstRound = false;
       return;
     }
-    if (!supports(state, "sizeSplits") || isChanging(state)) return;
+    if (isChanging(state)) return;
     const statuses = await this.#parts.statuses();
     const { groups } = state.table;
     if (isChanging(state) || hasSharedFiles(state, statuses)) return;

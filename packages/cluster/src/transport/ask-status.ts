@@ -11,9 +11,7 @@ export async function askStatus(transport: Transport, node: NodeId, logger: Logg
     const reply = await transport
       .statusConnection(node)
       .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
-    const status = JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
-    // A node of 0.5 or earlier also answers calls that are meant for another node.
-    return status.node === node ? status : undefined;
+    return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
   } catch (error) {
     if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
       logger.warn("failed to get the status of a member", { node, reason: asRingtideError(error).message });

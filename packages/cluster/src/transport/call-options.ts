@@ -10,7 +10,7 @@ const BATCH_ROOM_BYTES = 4 * 1024 * 1024;
  */
 export const MAX_MESSAGE_BYTES = MAX_BODY_BYTES + BATCH_ROOM_BYTES;
 
-/** The metadata key with the UUID of the node that a call is meant for. Nodes of 0.5 and earlier do not know it. */
+/** The metadata key with the UUID of the node that a call is meant for. Releases before 0.6.0 omit it. */
 export const RECEIVER_KEY = "ringtide-receiver";
 
 /** Identifies this node in each internal call. */

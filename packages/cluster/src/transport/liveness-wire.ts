@@ -1,4 +1,3 @@
-import { supports } from "@ringtide/common";
 import type { BeatBatch, Init } from "@ringtide/proto";
 import { commonEncoderVersion } from "@ringtide/tsfile";
 import type { LivenessReport } from "../base/liveness-report.ts";
@@ -53,8 +52,7 @@ export function livenessFromWire(batch: BeatBatch): LivenessReport {
     drains: batch.drains,
     reachedMaxSeries: batch.reachedMaxSeries || undefined,
     unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
-    // The empty lists of an older node do not mean that it hears everyone.
-    links: supports({ clusterVersion }, "linkReports") ? links : undefined,
+    links,
     speed: { syncMs: batch.syncMs || undefined, roundTripMs: batch.roundTripMs || undefined, isSlow: batch.isSlow },
     time: batch.trustedMs === 0 ? undefined : { trustedMs: batch.trustedMs, isConfirmed: batch.isTimeConfirmed },
   };

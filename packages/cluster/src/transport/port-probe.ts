@@ -42,8 +42,6 @@ export interface PortProbeOptions {
 export interface PeerCondition {
   /** Includes the delays of both event loops. */
   readonly roundTripMs: number;
-  /** False for an older release, which is pinged only after a loss. */
-  readonly echoesPings: boolean;
   readonly drains: boolean;
 }
 
@@ -97,22 +95,20 @@ export class PortProbe {
       this.#endTest();
     }
     this.#heardAtMs = nowMs;
-    const isRequested =
-      peer.echoesPings && this.#requestedBytes !== undefined && nowMs - this.#pingedAtMs >= intervalMs;
-    if (!this.#isPinging && (isRequested || this.#state !== "connected")) this.#ping(peer, nowMs);
-    if (peer.echoesPings && nowMs - (this.#unansweredSinceMs ?? nowMs) >= OVERDUE_MS + peer.roundTripMs)
-      this.#testPath(peer, nowMs);
+    const isRequested = this.#requestedBytes !== undefined && nowMs - this.#pingedAtMs >= intervalMs;
+    if (!this.#isPinging && (isRequested || this.#state !== "connected")) this.#ping(nowMs);
+    if (nowMs - (this.#unansweredSinceMs ?? nowMs) >= OVERDUE_MS + peer.roundTripMs) this.#testPath(peer, nowMs);
   }
 
   get #unitMs(): number {
     return Math.max(MIN_UNIT_MS, this.#options.timeouts.electionMinMs ?? 0);
   }
 
-  #ping({ echoesPings }: PeerCondition, nowMs: number): void {
+  #ping(nowMs: number): void {
     const { connection, timeouts } = this.#options;
     // A new connection would answer a small ping even if it cannot carry entries.
     if (this.#state !== "connected") this.request(this.isBlocked ? PING_BYTES.jumbo : PING_BYTES.full);
-    const bytes = echoesPings ? (this.#requestedBytes ?? 0) : 0;
+    const bytes = this.#requestedBytes ?? 0;
     this.#requestedBytes = undefined;
     this.#isPinging = true;
     this.#pingedAtMs = nowMs;
@@ -255,7 +251,7 @@ function incompressibleBytes(length: number): Uint8Array {
 
 const PADDING: Uint8Array = incompressibleBytes(PING_BYTES.jumbo);
 
-/** Returns the network error, if any. A rejected call is a response too: nodes before cluster version 5 do not know it. */
+/** Returns the network error, if any. A rejected call is a response too. */
 async function ping(
   connection: Pick<Connection, "unary">,
   bytes: number,

@@ -29,12 +29,7 @@ export class RemoteReads {
     this.#connection = connection;
   }
 
-  /** Returns the result of an encoded ReadRequest. Nodes of all versions serve this call. */
-  readAlone(request: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array> {
-    return this.#connection.serverStream("Read", request, { timeoutMs: LONGEST_READ_MS, signal });
-  }
-
-  /** Like `readAlone`, but waits one microtask for further reads. */
+  /** Returns the result of an encoded ReadRequest. Waits one microtask for further reads. */
   read(request: Uint8Array, signal: AbortSignal): AsyncIterableIterator<Uint8Array> {
     let results: AsyncIterator<Uint8Array> | undefined;
     const start = async (): Promise<IteratorResult<Uint8Array>> => {
@@ -63,7 +58,9 @@ export class RemoteReads {
     this.#waiting = [];
     this.#waitingBytes = 0;
     if (batch.length > 1) this.#takeStream().start(batch);
-    else for (const { request, signal, onSent } of batch) onSent(this.readAlone(request, signal));
+    else
+      for (const { request, signal, onSent } of batch)
+        onSent(this.#connection.serverStream("Read", request, { timeoutMs: LONGEST_READ_MS, signal }));
   }
 
   #takeStream(): BatchStream {

@@ -11,7 +11,6 @@ import {
   type Net,
   type NodeId,
   RingtideError,
-  supports,
 } from "@ringtide/common";
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
@@ -25,13 +24,13 @@ import {
   portOf,
 } from "../base/group-port.ts";
 import type { LivenessReport } from "../base/liveness-report.ts";
-import { addressText, type MemberRecord, type NodeAddresses, type NodeRecord } from "../base/members.ts";
+import { addressText, type MemberRecord, type NodeRecord } from "../base/members.ts";
 import type { Peers } from "../health/peers.ts";
 import { RECEIVER_KEY } from "./call-options.ts";
 import { Forwarder } from "./forwarder.ts";
 import { livenessFromWire, livenessToWire } from "./liveness-wire.ts";
 import { Outbox } from "./outbox.ts";
-import { PeerConnection, wrongNodeError } from "./peer-connection.ts";
+import { PeerConnection } from "./peer-connection.ts";
 import { type PeerCondition, PING_BYTES, PortProbe } from "./port-probe.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 import { RemoteReads } from "./remote-reads.ts";
@@ -76,7 +75,7 @@ export interface TransportOptions {
   /** Called when a message of this group was dropped because the peer's queue is full. */
   readonly onRefusal: (peer: NodeId, group: GroupNumber) => void;
   /** Called when the node at a peer's address reports that this node was removed. It may not be that peer. */
-  readonly onRemoved: (error: RingtideError, from: NodeAddresses) => void;
+  readonly onRemoved: (error: RingtideError) => void;
 }
 
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -146,6 +145,8 @@ export class Transport {
   readonly #peers = new Map<NodeId, PeerChannels>();
   /** The streams that peers have opened, oldest first. */
   readonly #accepted = new Map<MessageStream, AcceptedStream>();
+  /** The peers that have opened a stream since the start. The internal ports refuse nodes that are too old. */
+  readonly #supported = new Set<NodeId>();
   #isMisdirected: (member: MemberRecord) => boolean = () => false;
   #isClosed = false;
   readonly #malformed;
@@ -160,10 +161,7 @@ export class Transport {
     });
   }
 
-  /**
-   * From now on, `setMembers` does not connect to a member while another node is known to answer at its address. If
-   * that node runs 0.5 or earlier, it would serve the calls.
-   */
+  /** From now on, `setMembers` does not connect to a member while another node is known to answer at its address. */
   avoid(isMisdirected: (member: MemberRecord) => boolean): void {
     this.#isMisdirected = isMisdirected;
   }
@@ -192,12 +190,15 @@ export class Transport {
     }
   }
 
-  /** Queues a message. Heartbeats and votes go to the heartbeat port. */
+  /**
+   * Queues a message. Heartbeats and votes go to the heartbeat port. Other messages are dropped until the peer's release
+   * is known, because a node that was down during an upgrade may return too old to apply the entries.
+   */
   send(message: Message): void {
     const channels = this.#peers.get(message.to)?.ports[portOf(message.group)];
     if (channels === undefined) return;
     if (isHeartbeat(message)) channels.heartbeats.send(message);
-    else {
+    else if (this.#supported.has(message.to)) {
       channels.raft.send(message);
       // No quorum depends on a port with sparse heartbeats, and the meta leader has one for each learner.
       if (channels.sparse.wantedMs === 0) channels.probe.request(PING_BYTES.empty);
@@ -336,7 +337,7 @@ export class Transport {
   }
 
   #outbox(
-    { id: peer, addresses }: MemberRecord,
+    { id: peer }: MemberRecord,
     port: GroupPort,
     connection: Connection,
     method: string,
@@ -354,7 +355,7 @@ export class Transport {
       maxQueuedBytes: maxQueuedBytesPerPeer,
       onLoss: (error) => {
         onEnd?.(error);
-        if (hasCode(error, "NODE_REMOVED")) onRemoved(error, addresses);
+        if (hasCode(error, "NODE_REMOVED")) onRemoved(error);
         onLoss(peer, port);
       },
       onRefusal: ({ group }) => onRefusal(peer, group),
@@ -383,7 +384,6 @@ export class Transport {
   acceptRaft(stream: MessageStream, from: NodeId, caller: Caller, port: GroupPort): void {
     this.#accept(stream, from, `${port} raft ${from}`, caller, (bytes) => {
       const { messages } = decodeMessage(RaftBatch, bytes, "raft batch");
-      this.#requireReceiver(messages[0]?.to ?? 0);
       if (!this.#options.generations.mayTakePart) return;
       for (const wire of messages) this.#deliver(fromWire(wire), from);
     });
@@ -394,12 +394,11 @@ export class Transport {
     this.#accept(stream, from, `${port} heartbeats ${from}`, caller, (bytes) => {
       const { peers, onWallTime, generations } = this.#options;
       const batch = decodeMessage(BeatBatch, bytes, "heartbeat batch");
-      this.#requireReceiver(batch.receiver);
       generations.exchange(from, batch.age, batch.heardAge);
       if (!generations.mayTakePart) return;
       peers.heard(from, port, livenessFromWire(batch), batch.sparseIntervalMs);
       const roundTripMs = peers.roundTrips.heard(from, batch);
-      this.#checkPorts(from, { roundTripMs, echoesPings: supports(batch, "echoedPings"), drains: batch.drains });
+      this.#checkPorts(from, { roundTripMs, drains: batch.drains });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);
     });
@@ -431,12 +430,6 @@ export class Transport {
     probes[turn % probes.length]?.request(isJumbo ? PING_BYTES.jumbo : PING_BYTES.full);
   }
 
-  /** Nodes of 0.5 and earlier name the receiver only in their messages. 0 means that a message names none. */
-  #requireReceiver(receiver: NodeId): void {
-    const { self } = this.#options;
-    if (receiver !== 0 && receiver !== self) throw wrongNodeError(`this is node ${self}, not node ${receiver}`);
-  }
-
   #deliver(message: Message, from: NodeId): void {
     if (message.from !== from || message.to !== this.#options.self) {
       throw new RingtideError("FRAME_MALFORMED", `node ${from} sent a message from ${message.from} to ${message.to}`);
@@ -459,18 +452,15 @@ export class Transport {
   ): void {
     this.#peerIsThere(from);
     this.#accepted.set(stream, { from, nodeUuid: caller.metadata["ringtide-uuid"] ?? "", kind });
-    // A stream that is meant for another node must not displace the right one.
-    let isForThisNode = RECEIVER_KEY in caller.metadata;
-    if (isForThisNode) this.#closeEarlier(stream, kind);
+    this.#supported.add(from);
+    this.#closeEarlier(stream, kind);
     stream.onMessage((bytes) => {
       if (!this.#accepted.has(stream)) return;
       try {
         handle(bytes);
-        if (!isForThisNode) this.#closeEarlier(stream, kind);
-        isForThisNode = true;
       } catch (error) {
         const known = asRingtideError(error);
-        if (known.code !== "NET_UNREACHABLE") this.#malformed.add(1);
+        this.#malformed.add(1);
         this.#options.logger.warn("closed a peer's stream", {
           code: known.code,
           remote: caller.remote,

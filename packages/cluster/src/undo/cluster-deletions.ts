@@ -5,7 +5,6 @@ import {
   type NodeId,
   type RequestId,
   RingtideError,
-  supports,
   utf8Bytes,
 } from "@ringtide/common";
 import type { DeletionMark, ImportCommand } from "@ringtide/engine";
@@ -68,10 +67,8 @@ export class ClusterDeletions {
   }
 
   /** Lists a deletion, and then applies it. It is applied even if the meta group cannot list it. */
-  async delete(asked: PatternDeletion, origin: DeletionOrigin): Promise<Deleted> {
-    const { coordinator, data, options, metaState } = this.#parts;
-    // The list and the groups must get the same patterns, even if the cluster version rises in between.
-    const what = { ...asked, patterns: asked.patterns.map((pattern) => pattern.forCluster(metaState)) };
+  async delete(what: PatternDeletion, origin: DeletionOrigin): Promise<Deleted> {
+    const { coordinator, data, options } = this.#parts;
     const stamp = await this.#stampOf(origin);
     let obstacle = this.#obstacle;
     let mark: DeletionMark | undefined;
@@ -113,7 +110,7 @@ export class ClusterDeletions {
     const { coordinator, metaState, options, time } = this.#parts;
     await coordinator.catchUpMetaForWrite();
     const source = metaState.sources.get(origin.feed);
-    if (source === undefined || !supports(metaState, "deletionOwners")) return;
+    if (source === undefined) return;
     const statement = `synced from ${source.clusterName}`;
     for (const target of syncedTargets(items, metaState.deletions.list)) {
       const name = murmur3(JSON.stringify([origin, feedPosition, target]), 0) >>> 0;
@@ -181,18 +178,16 @@ export class ClusterDeletions {
   }
 
   get #obstacle(): string | undefined {
-    const { metaState, options } = this.#parts;
-    if (!supports(metaState, "deletions")) return "not all nodes have been upgraded";
-    return options.undoMs === 0 ? "undo_hours is 0" : undefined;
+    return this.#parts.options.undoMs === 0 ? "undo_hours is 0" : undefined;
   }
 
   /** Returns undefined if the deletion is not to be listed. */
   async #stampOf({ request, user, statement }: DeletionOrigin): Promise<DeletionStamp | undefined> {
     const { metaState, coordinator, options, time } = this.#parts;
-    // After a restart, this node may not know the cluster's version or its listed deletions yet.
+    // After a restart, this node may not know the listed deletions yet.
     if (this.#obstacle !== undefined) await coordinator.catchUpMetaForWrite();
     const keepMs = options.undoMs;
-    if (!supports(metaState, "deletions") || (keepMs === 0 && metaState.deletions.list.length === 0)) return undefined;
+    if (keepMs === 0 && metaState.deletions.list.length === 0) return undefined;
     const atMs = Math.floor(time.agreedMs ?? options.ports.clock.wallMs());
     return {
       name: nameOf(request),

@@ -1,4 +1,4 @@
-import { asRingtideError, concatBytes, supports } from "@ringtide/common";
+import { asRingtideError, concatBytes } from "@ringtide/common";
 import { type DeletedPart, decodeParts, encodePart, type SlotRun } from "@ringtide/engine";
 import { type DeletionRecord, overlapTest, prefixesOfTarget } from "../base/deletion-record.ts";
 import { type Inventory, type KnownFolder, shareSlots } from "./inventory.ts";
@@ -35,8 +35,7 @@ export class MatchedSeries {
     const applies = ({ number, isUndone }: DeletionRecord): boolean => !isUndone && !named.has(number);
     const byTag = later.filter((record) => applies(record) && "filter" in record.target);
     const drops = later.filter((record) => !applies(record) && record.target.kind !== "points");
-    const isNeeded = byTag.length > 0 && supports(metaState, "matchedSeries");
-    this.numbers = new Set(isNeeded ? [...byTag, ...drops].map(({ number }) => number) : []);
+    this.numbers = new Set(byTag.length > 0 ? [...byTag, ...drops].map(({ number }) => number) : []);
   }
 
   async read(inventory: Inventory, calls: TrashCalls, signal: AbortSignal): Promise<void> {

@@ -62,11 +62,10 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
     compactFiles: unexpected,
   };
   const router = new DataRouter({
-    ...{ self: 1, clock: systemClock, metaState, coordinator, time: { nowTicks: () => 1n } },
+    ...{ self: 1, clock: systemClock, metaState, coordinator },
     expiry: { hidden: () => () => [], nowMs: undefined },
     logger: nullLogger,
     metrics: createMetrics(),
-    clusterStatus: unexpected,
     schemaOf: () => undefined,
     reader: { read: unexpected, readsHere: unexpected },
     options: {

@@ -203,15 +203,6 @@ it("aborts a move whose target fills up between two measurements, and removes th
     expect(await timesAt(nodes.node(1))).toEqual(range(ROWS));
   }));
 
-it("moves no replica while a member has an earlier release", () =>
-  simulate(async (nodes) => {
-    nodes.machine(1).addDisk(SECOND);
-    await nodes.form(3, {}, (id) => ({
-      changes: id === 1 ? { otherDataDirectories: [SECOND] } : { clusterVersion: 3 },
-    }));
-    expect(() => nodes.node(1).cluster.moveReplica(GROUP, SECOND)).toThrow(/once all nodes have this version/);
-  }));
-
 it("does not move a damaged file unnoticed, and repairs it on its disk", () =>
   simulate(async (nodes) => {
     const second = await withSecondDisk(nodes);

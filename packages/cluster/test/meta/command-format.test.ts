@@ -79,9 +79,7 @@ function resultOf(example: MetaCommand, path: readonly string[], replacement: un
 }
 
 it("has an example of each kind of command, and no two commands have the same kind", () => {
-  const kinds = Object.values(PARTS).flatMap(({ commands }) =>
-    commands.options.map(({ entries }) => entries.kind.literal),
-  );
+  const kinds = Object.values(PARTS).flatMap((commands) => commands.options.map(({ entries }) => entries.kind.literal));
   expect(kinds.sort()).toEqual([...new Set(EXAMPLES.map(({ kind }) => kind))].sort());
 });
 

@@ -1,4 +1,4 @@
-import { type ClusterNode, type ClusterVersion, NEWEST_CLUSTER_VERSION, replicaIn } from "@ringtide/cluster";
+import { type ClusterNode, NEWEST_CLUSTER_VERSION, replicaIn } from "@ringtide/cluster";
 import { type Clock, type Disk, PathPattern, sleep, utf8Bytes } from "@ringtide/common";
 import { type FeedPosition, type ImportItem, RangeReader } from "@ringtide/engine";
 import { DataType, encodeBlock, openBlock } from "@ringtide/tsfile";
@@ -12,13 +12,9 @@ const IDS = [1, 2, 3];
 
 /** Three nodes, and a sync client that copies the rows of one group. */
 class World {
-  readonly nodes: VirtualNodes;
+  readonly nodes = new VirtualNodes();
   readonly #ports = new Map<number, { readonly disk: Disk; readonly clock: Clock }>();
   has: FeedPosition | undefined;
-
-  constructor(clusterVersion: ClusterVersion = NEWEST_CLUSTER_VERSION) {
-    this.nodes = new VirtualNodes({ clusterVersion });
-  }
 
   async start(id: number): Promise<void> {
     await this.nodes.start(id, {
@@ -275,20 +271,4 @@ it("ingests what another cluster sends in all groups exactly once, whatever dies
   expect(storages().every((storage) => storage.sources().includes(FEED))).toBe(true);
   await nodes.during(coordinator.writeMeta(undefined, { kind: "forgetSource", feed: FEED }));
   await nodes.until("all groups forget it", () => storages().every((one) => one.sources().length === 0), 120_000);
-});
-
-it("accepts no sync target while some node does not support them", async () => {
-  const world = new World(2);
-  const { nodes } = world;
-  await nodes.during(Promise.all(IDS.map((id) => world.start(id))));
-  const { coordinator, metaState } = world.node(1).cluster;
-  await nodes.until("the version that all know is in use", () => metaState.clusterVersion === 2);
-  const created = coordinator.writeMeta(undefined, {
-    kind: "createFeed",
-    id: FEED,
-    name: "centre",
-    settings: { kind: "sync" },
-  });
-  await expect(nodes.during(created)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  expect(metaState.feeds).toEqual([]);
 });

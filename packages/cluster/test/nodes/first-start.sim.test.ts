@@ -1,4 +1,4 @@
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { MIN_CLUSTER_VERSION, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { type Clock, type Disk, sleep, wrapDisk, wrapFile } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { simulate } from "../support/virtual-nodes.ts";
@@ -25,10 +25,23 @@ it("a new node on a slow machine serves only once the cluster has agreed on its 
     expect(await Promise.all(IDS.map(versionAtStart))).toEqual(IDS.map(() => NEWEST_CLUSTER_VERSION));
   }));
 
-it("a new cluster with a node of the first release does not wait long for a version that it cannot reach", () =>
+it("a node serves only once a majority has switched to the minimum version, without waiting for a dead member", () =>
   simulate(async (nodes) => {
-    const startMs = nodes.world.nowMs;
-    await nodes.form(3, {}, (id) => (id === 3 ? { changes: { clusterVersion: 1 } } : {}));
-    expect(nodes.all.map(({ cluster }) => cluster.metaState.clusterVersion)).toEqual([1, 1, 1]);
-    expect(nodes.world.nowMs - startMs).toBeLessThan(10_000);
+    const reasons: string[] = [];
+    const onVersionWait = async (reason: string) => void reasons.push(reason);
+    // The seeds form the cluster, but elect no leader before they die.
+    const stalled = { changes: { tickMs: 1e6, heartbeatMs: 1e6, electionMinMs: 5e6, electionMaxMs: 6e6 } };
+    for (const id of IDS) void nodes.start(id, stalled);
+    await nodes.pass(5000);
+    for (const id of IDS) nodes.kill(id);
+
+    const first = nodes.start(1, { changes: { onVersionWait } });
+    await nodes.pass(30_000);
+    expect(nodes.all).toEqual([]);
+    expect(reasons.at(-1)).toContain("there is no response from node 2, 3. Start a majority of the nodes");
+    await Promise.all([first, nodes.start(2)]);
+    const versions = () => nodes.all.map(({ cluster }) => cluster.metaState.clusterVersion);
+    expect(versions()).toEqual([MIN_CLUSTER_VERSION, MIN_CLUSTER_VERSION]);
+    await nodes.start(3);
+    await nodes.until("all switch", () => versions().every((version) => version === NEWEST_CLUSTER_VERSION));
   }));

@@ -329,18 +329,6 @@ it("without a majority, a write ends within the write timeout, and its outcome i
   expect(await nodes.during(write(leader, rowOf(a, 1, 1)), 10_100)).toBe("WRITE_TIMEOUT");
 });
 
-it("while a member has an earlier version, rows are written as blocks, each in its entry", async () => {
-  const nodes = new VirtualNodes({ clusterVersion: 2 });
-  const [node] = (await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))))) as [ClusterNode];
-  const [a = ""] = devicesOf(node);
-  expect(await nodes.during(write(node, rowOf(a, 0, 0)))).toBe(1);
-  await nodes.pass(5000);
-  const { raft } = replicaOf(leaderOf(nodes), GROUP);
-  const before = raft.status().lastIndex;
-  expect(await nodes.during(Promise.all([1, 2, 3].map((time) => write(node, rowOf(a, time, 1)))))).toEqual([1, 1, 1]);
-  expect(raft.status().lastIndex).toBe(before + 3);
-});
-
 it("counts the writes that wait for a leader until they end", async () => {
   const { nodes, follower, a, b } = await prepared();
   const others = [...nodes.running.keys()].filter((id) => nodes.node(id) !== follower);

@@ -23,7 +23,7 @@ function lossesIn(groups: readonly number[], salvaged: (group: number, lossId: s
   return new Losses({
     ...{ self: 1, clock: systemClock, logger: nullLogger, replicas, lostFiles: lost },
     membership: { list: [{ id: 1 }] },
-    metaState: { clusterVersion: 3, membersOf: () => [1] },
+    metaState: { membersOf: () => [1] },
     statuses: async () => new Map([[1, status]]),
   } as unknown as ConstructorParameters<typeof Losses>[0]);
 }

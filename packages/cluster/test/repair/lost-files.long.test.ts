@@ -172,10 +172,3 @@ it("does not wait for a replica that could only get the damaged file itself", ()
     const last = () => filesAt(nodes, 1).at(-1)?.name;
     await nodes.until("node 3 has caught up", () => filesAt(nodes, 3).at(-1)?.name === last() && isWhole(nodes, 3));
   }));
-
-it("is refused with an explanation while the cluster has an older version", () =>
-  simulate(async (nodes) => {
-    await formSmall(nodes, 1, { ...SHORT, clusterVersion: 2 });
-    const order = { file: "16-1.tsfile", lossId: undefined, losesOthers: false };
-    await expect(nodes.node(1).cluster.losses.accept(order)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  }));

@@ -17,11 +17,8 @@ it.each([0, 20 * GIB])("groups of %d bytes are divided by weight", (bytes) => {
   expect(plan.counts).toEqual([3, 3, 6]);
 });
 
-it("bytes are balanced once all nodes are upgraded", () => {
+it("bytes are balanced, not only replica counts", () => {
   const plan = twoNodes(40, 10, 10, 10, 10, 10, 10, 20, 20, 20);
-  plan.clusterVersion = 4;
-  expect(plan.moves()).toEqual([]);
-  plan.clusterVersion = 5;
   expect(plan.settle()).toBe(1);
   expect([plan.bytesOn(1), plan.bytesOn(2)]).toEqual([80 * GIB, 80 * GIB]);
 });

@@ -145,7 +145,7 @@ it("an upgraded cluster with the best spread, even replica counts and sizes with
       }
     }
     for (const group of plan.groups) group.bytes = Math.round((meanBytes * (96 + choose(9))) / 100);
-    for (plan.clusterVersion of [4, 5]) expect(plan.moves()).toEqual([]);
+    expect(plan.moves()).toEqual([]);
   });
   fc.assert(property, RUNS);
 });

@@ -20,7 +20,6 @@ export class TestPlan {
   readonly nodes: TestNode[] = [];
   readonly groups: TestGroup[];
   replicas: number;
-  clusterVersion = 5;
 
   constructor(locations: readonly string[], replicas: number, sizes: readonly number[]) {
     for (const location of locations) this.addNode({ location });

@@ -13,7 +13,7 @@ import {
 } from "@ringtide/common";
 import {
   checkBlock,
-  DataType,
+  type DataType,
   type EncoderVersion,
   encodeBlock,
   firstNonDate,
@@ -34,16 +34,14 @@ import type {
   SchemaView,
   Series,
   Write,
-  WriteRules,
   WrittenRow,
 } from "../api.ts";
 import { decodeWrite, encodeCommand } from "./commands.ts";
 import { checkDefinition } from "./definitions.ts";
 import { checkLogicalType, noDate } from "./logical-types.ts";
-import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
-import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
+import { fitLoose, refusalOf, typeMismatch } from "./values.ts";
 import { refusalOfIntegers, takesNarrower } from "./widening.ts";
 
 /** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
@@ -84,10 +82,6 @@ export interface CheckOptions {
   readonly timeLimit: Precision | undefined;
   /** True when the replica has applied all acknowledged entries. Value types are then checked too. */
   readonly isCurrent: boolean;
-  /** The version of the write rules to apply. Default: "newest". */
-  readonly rules?: WriteRules;
-  /** The longest path that all replicas accept. */
-  readonly maxPathLength?: number | undefined;
   /**
    * False for a duplicate of a write that took effect: it was accepted then, so it must not be rejected now. By
    * default, every retry counts as such a duplicate.
@@ -116,7 +110,6 @@ interface Found {
   validNames?: readonly string[];
   /** One error for each column whose type does not match its series. */
   readonly mismatches: RingtideError[];
-  hasBlobs: boolean;
 }
 
 /**
@@ -131,13 +124,10 @@ export function* checkPayload(
   schema: KnownSeries,
   options: CheckOptions,
 ): Generator<void, CheckedWrite> {
-  const { maxEntryBytes, timeLimit, isCurrent, rules = "newest", isNew = () => false, checkOrigin } = options;
-  const { maxPathLength = MAX_PATH_LENGTH } = options;
+  const { maxEntryBytes, timeLimit, isCurrent, isNew = () => false, checkOrigin } = options;
   if (payload.length > maxEntryBytes)
     throw new RingtideError("TABLET_TOO_LARGE", `the write has ${payload.length} bytes; the limit is ${maxEntryBytes}`);
   const { request, epoch, write, numbers } = decodeWrite(payload);
-  if (maxPathLength < MAX_PATH_LENGTH) checkPathLengths(write, maxPathLength);
-  const settles = numbers !== undefined || rules === "newest";
   const isFirst = request?.retry !== true;
   const found: Found = {
     spans: [],
@@ -145,26 +135,23 @@ export function* checkPayload(
     deletes: [],
     types: new Map(),
     mismatches: [],
-    hasBlobs: false,
   };
   const isLimited = numbers === undefined || numbers === "exact";
   // With the other number rules, `fitRows` reports all incompatible values.
   const checksTypes = isCurrent && isFirst && isLimited;
-  const checkType = checksTypes && (settles ? fitLoose : castLoose);
+  const checkType = checksTypes && fitLoose;
   if (write.kind === "import") {
     checkOrigin?.(write);
     yield* checkImport(write, schema, checkType, found);
   } else yield* checkWrite(write, schema, checkType, found);
-  if (settles && isLimited && timeLimit !== undefined && (isFirst || isNew(request)))
-    refuseLate(found.spans, timeLimit);
+  if (isLimited && timeLimit !== undefined && (isFirst || isNew(request))) refuseLate(found.spans, timeLimit);
   const { spans, creates, deletes } = found;
   return {
     ...{ spans, creates, deletes },
     request,
     epoch,
-    rows: settles && write.kind === "insertRows" ? write.rows : undefined,
+    rows: write.kind === "insertRows" ? write.rows : undefined,
     numbers: numbers ?? "exact",
-    ...(found.hasBlobs && { hasBlobs: true }),
     ...(write.kind === "insertRows" && write.isAligned && { isAligned: true }),
   };
 }
@@ -309,7 +296,6 @@ function checkDeviceBlock(
   known.forEach((series, i) => {
     const have = view.type(i);
     const meaning = meanings?.[i];
-    if (have === DataType.BLOB) found.hasBlobs = true;
     if (meaning !== undefined) checkLogicalType(`${device}.${measurements[i]}`, { type: have, meaning });
     const other =
       (series === undefined ? meaning : series.meaning) === "DATE" ? firstNonDate(view.column(i)) : undefined;

@@ -1,7 +1,6 @@
 import { ByteReader, ByteWriter, concatBytes, type RequestId, RingtideError } from "@ringtide/common";
 import {
   decodePlainRows,
-  encodePlainRows,
   type RowBatch,
   RowBatchReader,
   RowBatchWriter,
@@ -77,7 +76,7 @@ const KIND_CODES = {
 const CREATE_EXTENDED = 13;
 /** `insertBlocks` with each block followed by the logical types (`LogicalType`) of its columns. */
 const BLOCKS_WITH_LOGICAL_TYPES = 20;
-/** `insertBatch` as a list of plain rows, for cluster version 4. */
+/** `insertBatch` as a list of plain rows, in logs of cluster version 4. */
 const BATCH_AS_PLAIN_ROWS = 23;
 /** The number and the name of a `DeletionMark`, followed by the kind and the body of a deletion. */
 const MARKED_DELETION = 26;
@@ -122,9 +121,7 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
     writeIdRuns(writer.u8(CHOSEN_DELETION), command.chosen);
   if ("mark" in command && command.mark !== undefined)
     writer.u8(MARKED_DELETION).u53(command.mark.number).u53(command.mark.name);
-  if (command.kind === "insertBatch" && command.plainRows !== undefined)
-    writer.u8(BATCH_AS_PLAIN_ROWS).raw(encodePlainRows(command.plainRows));
-  else if (command.kind === "createSeries" && command.series.some(isExtended))
+  if (command.kind === "createSeries" && command.series.some(isExtended))
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
   else if (command.kind === "insertBlocks" && command.blocks.some(hasLogicalTypes))
     writeBlocks(writer.u8(BLOCKS_WITH_LOGICAL_TYPES), command.blocks, true);
@@ -464,10 +461,8 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
     case BLOCKS_WITH_LOGICAL_TYPES:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithLogicalTypes) };
-    case BATCH_AS_PLAIN_ROWS: {
-      const plainRows = decodePlainRows(reader.raw(reader.remaining));
-      return { kind: "insertBatch", batch: RowBuilder.batchOf(plainRows), plainRows };
-    }
+    case BATCH_AS_PLAIN_ROWS:
+      return { kind: "insertBatch", batch: RowBuilder.batchOf(decodePlainRows(reader.raw(reader.remaining))) };
     case KIND_CODES.insertBatch:
       return { kind: "insertBatch", batch: new RowBatchReader(reader).readReceived() };
     case KIND_CODES.insertBatches:

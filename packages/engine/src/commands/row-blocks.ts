@@ -81,7 +81,7 @@ export class RowFacts implements BlockNames, BlockFacts {
   }
 }
 
-/** Encodes a row as a block, for nodes of earlier releases and for rows that use aliases. */
+/** Encodes a row as a block, for rows that use aliases. */
 export function blockOfRow(batch: RowBatch, row: number, encoderVersion: EncoderVersion): DeviceBlock {
   const { device, measurements, meanings, base, columns } = new RowFacts(batch, row, batch.devices[row] as string);
   const block = encodeBlock({ rows: 1, times: timesFromBigints([base]), columns }, encoderVersion);

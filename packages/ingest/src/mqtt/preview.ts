@@ -1,4 +1,4 @@
-import { type Config, maxPathLengthOf, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
+import { type Config, MAX_PATH_LENGTH, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
 import type { MqttPreview, PreviewedEvents, PreviewedPoint } from "@ringtide/proto";
 import type { Principal, TopicCount } from "@ringtide/session";
 import { formatTimestamp } from "@ringtide/sql";
@@ -86,9 +86,8 @@ export async function previewMessage(node: PreviewNode, principal: Principal, sa
   return { ...(rule && { rule }), points, refused, adjusted, ...(suggested && { suggestedRule: suggested }) };
 }
 
-function writablePoints(into: Gathering, { cluster, config }: PreviewNode): readonly Point[] {
+function writablePoints(into: Gathering, { config }: PreviewNode): readonly Point[] {
   const { batch } = into;
-  const maxLength = maxPathLengthOf(cluster.metaState);
   const points: Point[] = [];
   let characters = 0;
   for (let row = 0; row < batch.rows; row++)
@@ -96,7 +95,7 @@ function writablePoints(into: Gathering, { cluster, config }: PreviewNode): read
       const path = `${batch.devices[row]}.${name}`;
       characters += path.length;
       if (characters > MAX_PATH_CHARACTERS || points.length === MAX_POINTS) throw tooLarge();
-      const problem = path.length > maxLength ? pathTooLong(path, maxLength) : timeProblem(batch, row, config);
+      const problem = path.length > MAX_PATH_LENGTH ? pathTooLong(path) : timeProblem(batch, row, config);
       if (problem !== undefined) into.refuse(problem);
       else points.push({ path, time: batch.timeOf(row), cell: (batch.starts[row] as number) + i });
     }

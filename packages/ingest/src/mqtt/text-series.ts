@@ -3,7 +3,7 @@
  * synchronously, but only a leader knows for certain whether a series exists. Such text is therefore read both ways, and
  * one reading is chosen before the write.
  */
-import { asRingtideError, isTransient, maxPathLengthOf } from "@ringtide/common";
+import { asRingtideError, isTransient, MAX_PATH_LENGTH } from "@ringtide/common";
 import type { ServingNode } from "@ringtide/session";
 import { DataType, storedType, type Typed } from "@ringtide/tsfile";
 import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
@@ -110,9 +110,8 @@ export class TextSeries {
   }
 
   async #lookUp(paths: readonly string[]): Promise<ReadonlyMap<string, Typed>> {
-    const { cluster, sessions } = this.#node;
-    const maxLength = maxPathLengthOf(cluster.metaState);
-    const valid = Array.from(new Set(paths)).filter((path) => path.length <= maxLength);
+    const { sessions } = this.#node;
+    const valid = Array.from(new Set(paths)).filter((path) => path.length <= MAX_PATH_LENGTH);
     try {
       return valid.length === 0 ? new Map() : await sessions.shared.existingSeries(valid);
     } catch (error) {

@@ -6,7 +6,7 @@ import {
   type Config,
   hasCode,
   isTransient,
-  maxPathLengthOf,
+  MAX_PATH_LENGTH,
   Pacer,
   type RingtideError,
   splitSeries,
@@ -200,11 +200,10 @@ export class BatchWrite {
   }
 
   #checkPaths(devices: readonly DeviceValues[]): void {
-    const maxLength = maxPathLengthOf(this.#parts.caller.node.cluster.metaState);
     for (const values of devices)
       for (const name of values.measurements)
-        if (values.device.length + 1 + name.length > maxLength)
-          values.judge(name, pathTooLong(`${values.device}.${name}`, maxLength));
+        if (values.device.length + 1 + name.length > MAX_PATH_LENGTH)
+          values.judge(name, pathTooLong(`${values.device}.${name}`));
   }
 
   /** Asks for one missing privilege only, which catches up with recent grants and makes one audit record. */

@@ -323,8 +323,8 @@ export function needsDouble(batch: ParsedRows, cell: number): boolean {
   return batch.valueAs(cell, DataType.INT64) === undefined && batch.valueAs(cell, DataType.DOUBLE) !== undefined;
 }
 
-export function pathTooLong(path: string, maxLength?: number): Reason {
-  const { code, message } = pathTooLongError(path, maxLength);
+export function pathTooLong(path: string): Reason {
+  const { code, message } = pathTooLongError(path);
   return { code, message };
 }
 

@@ -14,7 +14,7 @@ import {
   voterSets,
   votingMembers,
 } from "@ringtide/cluster";
-import { type GroupNumber, META_GROUP, type NodeId, supports } from "@ringtide/common";
+import { type GroupNumber, META_GROUP, type NodeId } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 import { type BrokenPair, brokenPairs, fullyConnected } from "./links.ts";
 import { blockedReason, outdatedReason } from "./replica-health.ts";
@@ -46,9 +46,8 @@ export function replicationFacts(cluster: RunningCluster, statuses: Statuses): R
   return { ...plannedCluster(cluster.metaState), statuses, wantedMetaVoters: wantedMetaVoters(cluster, statuses) };
 }
 
-/** Returns the nodes that should vote in the meta group, or undefined while the cluster version lets all nodes vote. */
-export function wantedMetaVoters(cluster: RunningCluster, statuses: Statuses): readonly NodeId[] | undefined {
-  if (!supports(cluster.metaState, "metaVoters")) return undefined;
+/** Returns the nodes that should vote in the meta group. */
+export function wantedMetaVoters(cluster: RunningCluster, statuses: Statuses): readonly NodeId[] {
   const silent = Array.from(statuses.keys()).filter(
     (node) => replicaIn(statuses.get(node), META_GROUP)?.stopped !== "",
   );

@@ -1,12 +1,6 @@
 /* Changes dashboards, for the console and for the demo plant. */
 
-import {
-  type DashboardCommand,
-  needsDashboardCharts,
-  type RunningCluster,
-  readDashboardCommand,
-  requireFeature,
-} from "@ringtide/cluster";
+import { type DashboardCommand, type RunningCluster, readDashboardCommand } from "@ringtide/cluster";
 import { msOfTicks, RingtideError } from "@ringtide/common";
 import type { JsonObject } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
@@ -30,9 +24,6 @@ export async function changeDashboard(
   cluster: RunningCluster,
   command: DashboardCommand,
 ): Promise<{ revision: number }> {
-  await requireFeature(cluster, "dashboards", "dashboards can be saved");
-  if (needsDashboardCharts(command))
-    await requireFeature(cluster, "dashboardCharts", "bars, XY plots and calendar ranges can be saved");
   const { affected } = await cluster.coordinator.writeMeta(undefined, command);
   return { revision: affected };
 }

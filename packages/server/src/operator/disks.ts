@@ -1,5 +1,5 @@
 import { isAbsolute, posix } from "node:path";
-import { type DiskStatus, type NodeStatus, type RunningCluster, requireFeature } from "@ringtide/cluster";
+import type { DiskStatus, NodeStatus, RunningCluster } from "@ringtide/cluster";
 import { groupName, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { absolutePath, withForwardSlashes } from "@ringtide/common/node";
 import type { DiskMoveOrder, DisksReport, NodeDisks, OperatorRequest } from "@ringtide/proto";
@@ -39,7 +39,6 @@ export async function moveDisk(cluster: RunningCluster, request: OperatorRequest
   // Nodes usually have the same directory names, so a command that reaches the wrong node would succeed there.
   if (node !== cluster.self)
     throw new RingtideError("NODE_MISMATCH", `this is node ${cluster.self}: send the command to node ${node}`);
-  await requireFeature(cluster, "severalDisks", "replicas can move between disks");
   const { disks = [], diskMove } = cluster.localStatus();
   const { group, bytes, from } = replicaNamed(node, disks, name);
   const to = directoryNamed(node, disks, given);

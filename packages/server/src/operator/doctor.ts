@@ -81,7 +81,6 @@ export async function evidenceOf(
     backupMaxAgeHours: config.backupMaxAgeHours,
     evictedUntilMs: cluster.metaState.deletions.evictedUntilMs,
     mqttRules: cluster.metaState.mqttRules,
-    clusterVersion: cluster.metaState.clusterVersion,
     isReadOnly: cluster.metaState.isReadOnly,
     policies: cluster.metaState.policies.map,
     affectedByDefaults: sessions.defaultPolicies.affected(),

@@ -1,5 +1,5 @@
-import { type RunningCluster, requireFeature } from "@ringtide/cluster";
-import { omissionText, omittedPolicies, PathPattern, RingtideError, randomId, supports } from "@ringtide/common";
+import type { RunningCluster } from "@ringtide/cluster";
+import { omissionText, omittedPolicies, PathPattern, RingtideError, randomId } from "@ringtide/common";
 import {
   type CreatedExport,
   destinationUrl,
@@ -34,14 +34,11 @@ export async function createExport(
   const destination = destinationUrl(request.destination);
   const order = { path: request.path, ...modeOf(serving, request), destination, user: principal.name };
   const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
-  await requireFeature(cluster, "exports", "rows can be exported");
   const isArchive = request.isArchive === true;
-  if (isArchive) await requireFeature(cluster, "archives", "an export can be an archive");
   const { deleted } = metaState.exports;
   const [tool] = runningTools(statuses);
   if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
-  const { hasPartialNames } = new PathPattern(order.path);
-  const ignoresQuotes = hasPartialNames && supports(metaState, "quotedNames");
+  const ignoresQuotes = new PathPattern(order.path).hasPartialNames;
   const id = randomId(random);
   await coordinator.writeMeta(undefined, {
     ...{ kind: "createExport", id },
@@ -55,7 +52,7 @@ export async function createExport(
   const task = metaState.exports.tasks.find((one) => one.id === id);
   if (task === undefined)
     throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it yet: see status");
-  const missesQuoted = hasPartialNames && task.ignoresQuotes !== true;
+  const missesQuoted = ignoresQuotes && task.ignoresQuotes !== true;
   const note = await noteOnPath(serving, principal, task.path);
   const isConverted = isArchive && deleted.some((before) => before.feed === task.feed && !before.isArchive);
   const omissions = omittedPolicies([task.path], metaState.policies.map).map(omissionText);

@@ -25,6 +25,7 @@ import type { Installation } from "./commands.ts";
 
 /** The queried node's view of the cluster: the placement plan, and the status that each node reports. */
 export interface ClusterFacts extends PlannedCluster {
+  readonly clusterVersion?: number;
   readonly isPaused: boolean;
   /** True if the cluster requires no passwords. */
   readonly isOpen: boolean;
@@ -65,7 +66,6 @@ export interface Evidence extends ClusterFacts {
   /** See `ListedDeletions`. */
   readonly evictedUntilMs?: number | undefined;
   readonly mqttRules?: readonly MqttRule[];
-  readonly clusterVersion?: number;
   readonly isReadOnly?: boolean;
   readonly installation?: Installation;
 }
@@ -76,6 +76,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
   const { plan, access, feeds, sources, exports, ttls } = cluster.metaState;
   return {
     ...plannedCluster(cluster.metaState),
+    clusterVersion: cluster.metaState.clusterVersion,
     isPaused: plan.isPaused,
     isOpen: access.isOpen,
     statuses,

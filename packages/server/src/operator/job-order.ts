@@ -1,5 +1,5 @@
 import { type DataGroupPlan, type RunningCluster, standingOf, stateDifference } from "@ringtide/cluster";
-import { type GroupNumber, groupName, type NodeId, RingtideError, supports, upgradeRequired } from "@ringtide/common";
+import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import type { JobKind, JobOrder } from "@ringtide/proto";
 import { type ClusterFacts, groupNamed, leaderOf, replicaOf } from "./facts.ts";
 import { verifyReport } from "./verify.ts";
@@ -32,8 +32,6 @@ export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, requ
   const nodes = [...new Set(holders)].sort((a, b) => a - b).filter((id) => node === undefined || id === node);
   if (nodes.length === 0)
     throw new RingtideError("NODE_UNKNOWN", `node ${String(node)} has no replica of these groups`);
-  if (allowsDamaged && !supports(cluster.metaState, "damagedSnapshots"))
-    throw upgradeRequired("damagedSnapshots", "--allow-damaged can be used");
   if (from !== undefined) requireGood(facts, groups, from, allowsDamaged);
   if (kind === "full" && node !== undefined) requireSources(facts, groups, node, from);
   return {

@@ -1,4 +1,4 @@
-import { balancedPlacements, isInLeaderSite, type RunningCluster, requireFeature, siteOf } from "@ringtide/cluster";
+import { balancedPlacements, isInLeaderSite, type RunningCluster, siteOf } from "@ringtide/cluster";
 import { groupName, listed, RingtideError } from "@ringtide/common";
 import type { LeaderSitesReport } from "@ringtide/proto";
 import { collectFacts } from "./facts.ts";
@@ -15,7 +15,6 @@ export function leaderSitesReport({ metaState: { plan, table } }: RunningCluster
 export async function setLeaderSites(cluster: RunningCluster, sites: readonly string[]): Promise<LeaderSitesReport> {
   const { coordinator, metaState } = cluster;
   await coordinator.catchUpMetaForWrite();
-  await requireFeature(cluster, "leaderSites", "leader sites can be set");
   const known = [...new Set(metaState.plan.nodes.flatMap((node) => siteOf(node) ?? []))].sort();
   const unknown = sites.find((site) => !known.includes(site));
   if (unknown !== undefined) {

@@ -1,5 +1,5 @@
 import { MAX_MAINTENANCE_DAYS, type RunningCluster } from "@ringtide/cluster";
-import { RingtideError, supports, upgradeRequired } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import type { MaintenanceReport } from "@ringtide/proto";
 
 /** Keeps a node from being marked as dead for `forMs`. Without it, ends its maintenance and its probation. */
@@ -15,8 +15,6 @@ export async function setMaintenance(
       `maintenance can last at most ${MAX_MAINTENANCE_DAYS} days: repeat the command later to extend it`,
     );
   await coordinator.confirmMeta();
-  if (!supports(metaState, "deadNodes"))
-    throw upgradeRequired("deadNodes", "maintenance can be used", "until then, no node is replaced automatically");
   if (forMs === undefined) {
     const { affected } = await coordinator.writeMeta(undefined, { kind: "endMaintenance", node });
     return { node, changed: affected > 0 };

@@ -1,4 +1,4 @@
-import { type RunningCluster, requireFeature } from "@ringtide/cluster";
+import type { RunningCluster } from "@ringtide/cluster";
 import { nearest, RingtideError } from "@ringtide/common";
 import { checkedRule, inPrecedence } from "@ringtide/ingest";
 import type { MqttRule, MqttRuleChange, MqttRulesReport } from "@ringtide/proto";
@@ -13,11 +13,6 @@ export async function mqttRulesReport({ metaState, metaFreshness }: RunningClust
 export async function setMqttRule(cluster: RunningCluster, rule: MqttRule): Promise<MqttRuleChange> {
   const after = checkedRule(rule);
   await cluster.coordinator.catchUpMetaForWrite();
-  await requireFeature(cluster, "mqttRules", "MQTT rules can be added");
-  if (after.settings.includes("availability"))
-    await requireFeature(cluster, "heldGaps", "the setting availability can be used");
-  const newer = after.settings.find((word) => word === "events" || word.startsWith("compat="));
-  if (newer !== undefined) await requireFeature(cluster, "mqttEvents", `the setting ${newer} can be used`);
   const before = cluster.metaState.mqttRules.find(({ topics }) => topics === after.topics);
   const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "setMqttRule", ...after });
   await knownEverywhere(cluster, index, "the rule is stored");

@@ -1,7 +1,7 @@
 /* Finds what `nodetool wait` is still waiting for. */
 
 import { areSame, partsNeeded, votingMembers } from "@ringtide/cluster";
-import { bytesText, counted, durationText, groupName, listed, META_GROUP, supports } from "@ringtide/common";
+import { bytesText, counted, durationText, groupName, listed, META_GROUP } from "@ringtide/common";
 import type { PendingReport } from "@ringtide/proto";
 import { brokenPairs, brokenPairText } from "../health/links.ts";
 import { blockedReason, outdatedReason } from "../health/replica-health.ts";
@@ -68,7 +68,7 @@ function metaGroupChanges(facts: ClusterFacts): readonly string[] {
 
 /** `PlacementTask` plans this split a few seconds after a node has joined. Until then, the plan shows no work. */
 function isSplitDue({ cluster: { metaState }, config }: Serving): boolean {
-  return supports(metaState, "plan") && partsNeeded(metaState, config.minGroupsPerNode) > 1;
+  return partsNeeded(metaState, config.minGroupsPerNode) > 1;
 }
 
 function placementChanges(facts: ClusterFacts): readonly string[] {

@@ -1,4 +1,4 @@
-import { counted, TICKS_PER_MS } from "@ringtide/common";
+import { counted } from "@ringtide/common";
 import type { QueriesReport } from "@ringtide/proto";
 import { MAX_SLOW_QUERIES } from "@ringtide/proto/commands";
 import { MAX_REPORTED_QUERIES } from "@ringtide/session";
@@ -14,7 +14,7 @@ export async function queriesReport(
   maxSlow: number = DEFAULT_SLOW,
 ): Promise<QueriesReport> {
   const answers = await cluster.queries.report(maxSlow);
-  const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string" && "running" in answer);
+  const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string");
   const onReplicas = new Map<string, number>();
   for (const [node, query, bytes] of reports.flatMap(({ fragments }) => fragments))
     onReplicas.set(`${node} ${query}`, (onReplicas.get(`${node} ${query}`) ?? 0) + Math.ceil(bytes));
@@ -25,15 +25,10 @@ export async function queriesReport(
       notes.push(`the queries of node ${node} are not listed: ${answer}`);
       return [];
     }
-    if ("running" in answer)
-      return answer.running.map(({ number, ...query }) => ({
-        ...query,
-        bytes: query.bytes + (onReplicas.get(`${node} ${number}`) ?? 0),
-      }));
-    notes.push(`node ${node} runs an earlier release, which reports no users, memory or slow queries`);
-    const msSince = (since: string) =>
-      (cluster.time.nowTicks() - BigInt(since)) / TICKS_PER_MS[cluster.record.precision];
-    return answer.map(({ id, sql, since }) => ({ id, node, sql, elapsedMs: Math.max(0, Number(msSince(since))) }));
+    return answer.running.map(({ number, ...query }) => ({
+      ...query,
+      bytes: query.bytes + (onReplicas.get(`${node} ${number}`) ?? 0),
+    }));
   });
 
   const runningCount = reports.reduce(

@@ -5,7 +5,7 @@ import {
   requireDispensable,
   requireOtherHolder,
 } from "@ringtide/cluster";
-import { groupName, type NodeId, RingtideError, supports } from "@ringtide/common";
+import { groupName, type NodeId, RingtideError } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { type ClusterFacts, collectFacts } from "./facts.ts";
 import { movesReport, msOf, plannedMove } from "./moves.ts";
@@ -13,15 +13,13 @@ import { movesReport, msOf, plannedMove } from "./moves.ts";
 /** Removes a node, provided that no data is lost. With `isTrial`, only reports what would move. */
 export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial: boolean): Promise<RemovalReport> {
   const facts = await collectFacts(cluster);
-  const isConcurrent = supports(cluster.metaState, "deadNodes");
-  if (!isConcurrent) requireNoOtherRemoval(facts, node);
   const report = { ...removalReport(facts, node), ...(await trashWarning(cluster, node)) };
   requireOtherHolder(facts, node, (facts.statuses.get(node) ?? cluster.peers.livenessOf(node))?.heldVersion);
   if (isTrial) return { ...report, changed: false };
   const { affected } = await cluster.coordinator.writeMeta(undefined, {
     kind: "removeNode",
     node,
-    ...(isConcurrent && { isConcurrent }),
+    isConcurrent: true,
   });
   return { ...report, changed: affected > 0 };
 }
@@ -37,12 +35,6 @@ async function trashWarning(cluster: RunningCluster, node: NodeId): Promise<Pick
   return {
     warning: `UNDO DELETION needs the trash of node ${node} for ${which}, and no remaining node that responds has a copy. To keep it, copy the folder trash of its data directories to another node, and restart that node`,
   };
-}
-
-function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
-  const leaving = nodes.find(({ isLeaving }) => isLeaving);
-  if (leaving !== undefined && nodes.some(({ id, isLeaving }) => id === node && !isLeaving))
-    throw new RingtideError("MOVE_PENDING", `node ${leaving.id} is being removed: wait until that is done`);
 }
 
 /** Reports what moves if the node is removed. Throws if it cannot be removed now. */

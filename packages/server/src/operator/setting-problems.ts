@@ -125,7 +125,7 @@ function replicasDiffer(evidence: Evidence): readonly Problem[] {
 }
 
 function versionsDiffer(evidence: Evidence): readonly Problem[] {
-  const versions = nodesBy(evidence, ({ version }) => version ?? "before 0.2");
+  const versions = nodesBy(evidence, ({ version }) => version);
   if (versions.size < 2) return [];
   const list = Array.from(versions, ([version, ids]) => `${version} on ${nodesText(ids)}`);
   return [

@@ -1,5 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { asRingtideError, ENDPOINTS, RingtideError, requireKnownNames, sleep } from "@ringtide/common";
+import { asRingtideError, ENDPOINTS, RingtideError, sleep } from "@ringtide/common";
 import type { QueryStatement } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
 import type { Session } from "../session.ts";
@@ -64,8 +64,6 @@ export class Guard {
 
   /** Like `require`, for a statement. Returns undefined if this node already knows that the user may run it. */
   requireFor({ principal, dialect }: Session, needs: readonly Need[], sql: string): Promise<void> | undefined {
-    const { clusterVersion } = this.#options.cluster.metaState;
-    requireKnownNames(clusterVersion, () => needs.flatMap(({ path = [] }) => path));
     if (this.rights.missing(principal.name, needs) === undefined) return undefined;
     return this.require(principal, needs, withoutPasswords(sql, dialect.syntax));
   }

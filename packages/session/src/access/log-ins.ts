@@ -7,7 +7,6 @@ import {
   hasCode,
   type Passwords,
   RingtideError,
-  supports,
   within,
 } from "@ringtide/common";
 import type { Audit } from "./audit.ts";
@@ -194,10 +193,8 @@ export class LogIns {
   }
 
   #isToRenew(credential: string | undefined): boolean {
-    const { cluster, passwords } = this.#options;
-    return (
-      credential !== undefined && supports(cluster.metaState, "renewedCredentials") && passwords.isOutdated(credential)
-    );
+    const { passwords } = this.#options;
+    return credential !== undefined && passwords.isOutdated(credential);
   }
 
   /** Stores the stronger credential in the background. If that fails, the next login retries. */

@@ -1,5 +1,5 @@
 import { type ClusterApi, ROOT_USER } from "@ringtide/cluster";
-import { isSamePassword, PathPattern, type PathPrivilege, RingtideError, supports } from "@ringtide/common";
+import { isSamePassword, PathPattern, type PathPrivilege, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { type Audit, eventOf } from "./audit.ts";
 import type { Need } from "./needs.ts";
@@ -8,7 +8,7 @@ import { View } from "./view.ts";
 
 /** The part of the cluster that access control uses. */
 export interface UsersApi {
-  readonly metaState: Pick<ClusterApi["metaState"], "access" | "clusterVersion">;
+  readonly metaState: Pick<ClusterApi["metaState"], "access">;
   readonly coordinator: Pick<ClusterApi["coordinator"], "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -36,14 +36,9 @@ export class Rights {
     if (user === ROOT_USER) return undefined;
     const { access } = this.#options.cluster.metaState;
     return needs.find((need) => {
-      if (need.isList === true && this.#canHide) return this.#allowedPaths(user, need.path).length === 0;
+      if (need.isList === true) return this.#allowedPaths(user, need.path).length === 0;
       return !access.may(user, need.privilege, need.path && scopeOf(need.path));
     });
-  }
-
-  /** True once all replicas can omit series from a result. */
-  get #canHide(): boolean {
-    return supports(this.#options.cluster.metaState, "hiddenSeries");
   }
 
   #allowedPaths(user: string, pattern: string): readonly string[] {
@@ -56,7 +51,7 @@ export class Rights {
    * limits the query's notes, such as suggestions for misspelled names.
    */
   viewOf(user: string, needs: readonly Need[]): View | undefined {
-    if (user === ROOT_USER || !this.#canHide) return undefined;
+    if (user === ROOT_USER) return undefined;
     const read = needs.flatMap(({ path }) => (path === undefined ? [] : [path]));
     const paths = new Set(read.flatMap((path) => this.#allowedPaths(user, path)));
     if (paths.has("root")) return undefined;

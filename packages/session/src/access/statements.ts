@@ -1,16 +1,12 @@
 import { type Access, type AccessCommand, type GrantedPath, type PrivilegeChange, ROOT_USER } from "@ringtide/cluster";
 import {
-  type Feature,
   hasCode,
   isPathPrivilege,
   laterNamesOf,
   type Passwords,
   PRIVILEGES,
-  type Privilege,
   type RequestId,
   RingtideError,
-  supports,
-  upgradeRequired,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import type { AccessStatement, Grantee } from "@ringtide/sql";
@@ -45,9 +41,8 @@ export class AccessStatements {
 
   /** Users who change their own password stay logged in to this session. */
   async change(session: Session, request: RequestId | undefined, statement: AccessChange): Promise<ChangedAccess> {
-    const { metaState, coordinator } = this.#options.cluster;
+    const { coordinator } = this.#options.cluster;
     const { principal } = session;
-    if (!supports(metaState, "users")) throw upgradeRequired("users", "users are supported");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
     if (command.kind === "revokePrivileges" && !("isExact" in statement))
@@ -76,7 +71,7 @@ export class AccessStatements {
   }
 
   async #commandOf(statement: AccessChange): Promise<AccessCommand> {
-    const { passwords, cluster } = this.#options;
+    const { passwords } = this.#options;
     switch (statement.kind) {
       case "createUser":
       case "setPassword": {
@@ -86,7 +81,7 @@ export class AccessStatements {
       }
       case "grantPrivileges":
       case "revokePrivileges":
-        return { ...statement, ...meantBy(statement, cluster.metaState) };
+        return { ...statement, ...meantBy(statement) };
       default:
         return statement;
     }
@@ -116,24 +111,9 @@ export class AccessStatements {
   }
 }
 
-/** The privileges that older nodes do not know, with the feature that introduces each. */
-const NEWER: Partial<Record<Privilege, Feature>> = {
-  EXPORT: "exports",
-  APPLY_TEMPLATE: "templates",
-  UPDATE_TEMPLATE: "templates",
-};
-
-/** No path means root. ALL means every privilege that all nodes know; on a path, only the path privileges. */
-function meantBy(
-  { privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">,
-  metaState: UsersApi["metaState"],
-) {
-  const isAll = named.length === PRIVILEGES.length;
-  const isKnown = (privilege: Privilege) => supports(metaState, NEWER[privilege] ?? "users");
-  const unknown = named.find((privilege) => !isKnown(privilege));
-  if (unknown !== undefined && !isAll)
-    throw upgradeRequired(NEWER[unknown] ?? "users", `the privilege ${unknown} can be used`);
-  const privileges = named.filter(isKnown);
+/** No path means root. ALL means every privilege; on a path, only the path privileges. */
+function meantBy({ privileges, paths }: Pick<PrivilegeChange, "privileges" | "paths">) {
+  const isAll = privileges.length === PRIVILEGES.length;
   if (paths.length === 0) return { privileges, paths: ["root"] };
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };
 }

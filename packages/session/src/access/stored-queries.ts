@@ -1,5 +1,5 @@
 import { type ClusterApi, type ContinuousDefinition, type ContinuousQuery, isInherited } from "@ringtide/cluster";
-import { type RequestId, RingtideError, supports } from "@ringtide/common";
+import { type RequestId, RingtideError } from "@ringtide/common";
 import type { Session } from "../session.ts";
 import type { Guard } from "./guard.ts";
 import { type Need, on } from "./needs.ts";
@@ -101,15 +101,14 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
 
   /** Commits the command if the user may manage its query. Returns the number of dropped queries. */
   async drop(session: Session, id: RequestId | undefined, command: DropCommand, sql: string): Promise<number> {
-    const { coordinator, metaState } = this.#cluster;
+    const { coordinator } = this.#cluster;
     if (this.#has(session, [MANAGE, READ])) return (await coordinator.writeMeta(id, command)).affected;
     await coordinator.catchUpMetaForWrite();
     const query = this.find(command.name);
     const need = this.#missingToManage(session, query);
     if (query !== undefined && need === undefined) {
       // Another user's query may take the name before the command is applied.
-      const checked = supports(metaState, "checkedDrops") && { created: query.order.created };
-      return (await coordinator.writeMeta(id, { ...command, ...checked })).affected;
+      return (await coordinator.writeMeta(id, { ...command, created: query.order.created })).affected;
     }
     if (id?.retry === true) {
       // The first try may have dropped the query. A command without effect gets that outcome from the request table.

@@ -79,7 +79,7 @@ export async function showCluster({ what }: Asked<"showCluster">, shower: Shower
     case "nodes":
     case "details": {
       const { name, release } = session.dialect;
-      const versionOf = ({ status }: Member) => status && (status.version ?? "0.1.0");
+      const versionOf = ({ status }: Member) => status?.version;
       return table(
         await membersOf(cluster),
         NODE_ID,
@@ -146,7 +146,7 @@ export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterA
   const members = (await membersOf(cluster)).filter(({ id }) => nodes.length === 0 || nodes.includes(id));
   if (paths.length > 0) await cluster.coordinator.catchUpMetaForWrite();
   const { table: partitions, storageGroups } = cluster.metaState;
-  const patterns = paths.map(({ text }) => new PathPattern(text).forCluster(cluster.metaState));
+  const patterns = paths.map(({ text }) => new PathPattern(text));
   const isMeant = (name: string) => patterns.some((pattern) => pattern.matchesPrefixOf(splitPath(name)));
   const groups = paths.length === 0 || storageGroups.some(isMeant) ? partitions.groups : [];
   const replicas = groups.flatMap(({ group, members: holders }) =>

@@ -1,5 +1,5 @@
-import { type ClusterApi, requireFeature } from "@ringtide/cluster";
-import { type RequestId, RingtideError, supports } from "@ringtide/common";
+import type { ClusterApi } from "@ringtide/cluster";
+import { type RequestId, RingtideError } from "@ringtide/common";
 import type { Statement } from "@ringtide/sql";
 import { knownEverywhere } from "./known-everywhere.ts";
 
@@ -15,10 +15,6 @@ export async function setMode(
       "UNSUPPORTED",
       "a single node cannot be made read-only: omit ON LOCAL to affect the whole cluster, or use nodetool drain",
     );
-  if (!supports(metaState, "mode")) await coordinator.catchUpMetaForWrite();
-  // A cluster with older nodes is always writable.
-  if (!isReadOnly && !supports(metaState, "mode")) return 0;
-  await requireFeature(cluster, "mode", "the cluster can be made read-only");
   const { index, affected } = await coordinator.writeMeta(request, { kind: "setMode", isReadOnly });
   await knownEverywhere(cluster, index, `the cluster is ${isReadOnly ? "read-only" : "writable"}`);
   return affected;

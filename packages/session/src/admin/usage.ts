@@ -1,4 +1,4 @@
-import { type ClusterApi, requireFeature } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { PathPattern, splitPath } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
@@ -9,7 +9,6 @@ import { showRows } from "../show-rows.ts";
 
 /** Without a majority, this uses the storage groups that the node knows. */
 export async function usageOf(cluster: ClusterApi, isWanted?: (storageGroup: string) => boolean) {
-  await requireFeature(cluster, "usage", "usage by database can be shown");
   if (cluster.metaFreshness.hearsMajority) await cluster.coordinator.catchUpMetaForWrite();
   return cluster.coordinator.usage.report(isWanted);
 }
@@ -23,7 +22,7 @@ export async function showUsage(
   { cluster, guard, session }: { readonly cluster: ClusterApi; readonly guard: Guard; readonly session: Session },
 ): Promise<ResultSet> {
   const user = session.principal.name;
-  const pattern = new PathPattern(path?.text ?? "root").forCluster(cluster.metaState);
+  const pattern = new PathPattern(path?.text ?? "root");
   const mayMonitor = guard.rights.missing(user, [{ privilege: "MONITOR" }]) === undefined;
   const maySee = (name: string) => mayMonitor || guard.rights.may(user, "READ_TIMESERIES", name);
   const report = await usageOf(cluster, (name) => pattern.matchesPrefixOf(splitPath(name)) && maySee(name));

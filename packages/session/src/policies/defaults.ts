@@ -1,4 +1,4 @@
-import { type ClusterApi, type ContinuousQuery, requireFeature } from "@ringtide/cluster";
+import type { ClusterApi, ContinuousQuery } from "@ringtide/cluster";
 import {
   databasePath,
   inPolicy,
@@ -148,7 +148,6 @@ export class DefaultPolicies {
     await coordinator.catchUpMetaForWrite();
     const { policies } = metaState;
     if (policies.defaultOf(database) === policy) return [];
-    await requireFeature(cluster, "policyDefaults", "a default retention policy can be copied");
     const formerPath = policies.pathOf(database);
     if (policies.takesDefault(path, source)) {
       const command = { kind: "copyDefaultPolicy", path, source } as const;

@@ -1,6 +1,6 @@
 /* DELETE FROM with a condition on values, or with several time ranges. Both become range deletions under one number. */
 
-import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
+import type { ClusterApi, Written } from "@ringtide/cluster";
 import { counted, listed, RingtideError, supports, utf8Bytes } from "@ringtide/common";
 import { type DeletedTimes, encodeRanges, type TimeRange } from "@ringtide/engine";
 import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query";
@@ -37,7 +37,6 @@ const MAX_TIMES_BYTES = 1024 * 1024;
 /** The list stores the time of each row up to this number, and otherwise the ranges of consecutive rows. */
 const MAX_EXACT_ROWS = 100_000;
 const MAX_LISTED = 5;
-const NEW_SYNTAX = "DELETE can test values or several time ranges";
 const TOO_MANY = `a statement can delete at most ${MAX_RANGES} time ranges or runs of consecutive rows, ${MAX_SERIES_RANGES} summed over its series, and ${MAX_ROWS} rows by value. Narrow the path or the time, or delete a long period as one time range`;
 
 export function isRowDeletion(statement: Statement): statement is RowDeletion {
@@ -49,8 +48,7 @@ export async function deleteRows(
   deleter: Deleter,
   context: RowContext,
 ): Promise<Outcome> {
-  const { cluster, continuous, session, now } = context;
-  await requireFeature(cluster, "deletedRows", NEW_SYNTAX);
+  const { continuous, session, now } = context;
   const ranges = timeRangesOf(statement.rowCondition, now);
   const outcome = await (ranges === undefined
     ? deleteByValue(statement, deleter, context)
@@ -176,8 +174,7 @@ export async function explainRows(
   context: RowContext,
   countRanges: () => Promise<StatementResult>,
 ): Promise<StatementResult> {
-  const { cluster, guard, session, now } = context;
-  await requireFeature(cluster, "deletedRows", NEW_SYNTAX);
+  const { guard, session, now } = context;
   const limited = <T>(act: (query: WorkingQuery) => Promise<T>): Promise<T> =>
     guard.limited(session, 0, () => withQuery(deletion, context, act));
   const ranges = timeRangesOf(deletion.rowCondition, now);

@@ -1,13 +1,5 @@
-import { type ClusterApi, requireFeature, requireWritable } from "@ringtide/cluster";
-import {
-  asRingtideError,
-  forEachConcurrently,
-  hasCode,
-  Pacer,
-  RingtideError,
-  randomId,
-  supports,
-} from "@ringtide/common";
+import { type ClusterApi, requireWritable } from "@ringtide/cluster";
+import { asRingtideError, forEachConcurrently, hasCode, Pacer, RingtideError, randomId } from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
 import { executeQuery, OWN_ANSWERS, type QueryStatement } from "@ringtide/query";
 import { valuesIn } from "@ringtide/tsfile";
@@ -65,7 +57,6 @@ export class TagChanges {
     const { cluster, random, clock } = this.#options;
     const { principal } = session;
     requireWritable(cluster.metaState);
-    await requireFeature(cluster, "seriesProperties", "series can have tags and attributes");
     const check = (): void => {
       this.#guard.requireCurrent(principal);
       const missing = this.#guard.rights.missing(principal.name, needs);
@@ -109,14 +100,6 @@ export class TagEditor {
     this.#query = query;
     this.#numbers = numbers;
     this.#pacer = pacer;
-  }
-
-  /** True if devices can have tags and attributes. */
-  async supportsDevices(): Promise<boolean> {
-    const { metaState, coordinator } = this.#cluster;
-    // After a restart, this node may not know the cluster's version yet.
-    if (!supports(metaState, "deviceTags")) await coordinator.catchUpMetaForWrite();
-    return supports(metaState, "deviceTags");
   }
 
   /** Streams the series that match the pattern, regardless of the user's privileges and dialect. */

@@ -1,4 +1,4 @@
-import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
+import type { ClusterApi, Written } from "@ringtide/cluster";
 import {
   asRingtideError,
   hasCode,
@@ -7,7 +7,6 @@ import {
   type Precision,
   RingtideError,
   splitPath,
-  supports,
 } from "@ringtide/common";
 import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
 import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
@@ -39,9 +38,6 @@ const MAX_CONDITION_LENGTH = 1024 * 1024;
 /** Programs pass a time near the maximum to mean no limit. */
 const OPEN_END = 2n ** 62n;
 
-const MISSES_QUOTED =
-  'until the upgrade is complete, a deletion with a wildcard such as Fan* misses names in quotes such as "Fan 2": delete those by name';
-
 /** Works out which series a deletion may reach, runs it, and adds the notes about tags. */
 export async function withReach(
   statement: Deletion,
@@ -53,15 +49,12 @@ export async function withReach(
   const patterns = statement.paths.map(({ text }) => new PathPattern(text));
   const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: nodes.slice(0, -1).join(".") } : []));
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
-  const missesQuoted =
-    !supports(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
-  const notes = [...(missesQuoted ? [MISSES_QUOTED] : []), ...notesOnUnit(statement, cluster.record.precision)];
+  const notes = [...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {
     const written = await run({ aliasesCount: mayDeleteDevices });
     return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement), ...notes] };
   }
 
-  await requireFeature(cluster, "deletions", "DELETE can have conditions on tags");
   const view = guard.viewOf(session.principal, needsToDelete(statement));
   const filter = await filterOf(statement.tagCondition, patterns, view, context);
   notes.push(...(await checkKeys(statement, view, context)));

@@ -2,7 +2,6 @@ import {
   definitionsOf,
   partsOfTemplate,
   ROOT_USER,
-  requireFeature,
   type Template,
   type TemplateSeries,
   useOfTemplate,
@@ -58,10 +57,6 @@ export class TemplateChanges {
     const { cluster } = this.#options;
     const { coordinator } = cluster;
     await coordinator.catchUpMetaForWrite();
-    await requireFeature(cluster, "templates", "templates can be used");
-    const columns = "series" in statement ? statement.series : "added" in statement ? statement.added : [];
-    if (!columns.every(({ measurement }) => isNode(measurement)))
-      await requireFeature(cluster, "nestedTemplates", "templates can have nested series");
     switch (statement.kind) {
       case "createTemplate": {
         const { kind, template: name, isAligned } = statement;
@@ -237,7 +232,6 @@ export class TemplateChanges {
     const { template, devices } = statement;
     const { cluster } = this.#options;
     await cluster.coordinator.catchUpMetaForWrite();
-    await requireFeature(cluster, "templates", "templates can be used");
     const patterns = patternsOf(
       devices.map((text) => ({ text })),
       dialect,

@@ -1,5 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { Deadline, isPrefixPath, RingtideError, supports } from "@ringtide/common";
+import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
 import {
   executeQuery,
   findMeasurements,
@@ -87,13 +87,12 @@ export function existingSeries(search: SearchOptions, paths: readonly string[]):
   return askLeaders(search, undefined, (cluster, options) => findNamedSeries(paths, cluster, options));
 }
 
-/** True if one of the patterns matches a visible series. Always false in a cluster without `streamedDevices`. */
+/** True if one of the patterns matches a visible series. */
 export async function hasSeries(
   search: SearchOptions,
   patterns: readonly string[],
   visible: View | undefined,
 ): Promise<boolean> {
-  if (!supports(search.cluster.metaState, "streamedDevices")) return false;
   const found = await askLeaders(search, visible, (cluster, options) => findMeasurements(patterns, cluster, options));
   return found.size > 0;
 }

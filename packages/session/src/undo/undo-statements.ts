@@ -1,10 +1,4 @@
-import {
-  type DeletionRecord,
-  type RestoreReport,
-  requireFeature,
-  requireWritable,
-  type UndoResult,
-} from "@ringtide/cluster";
+import { type DeletionRecord, type RestoreReport, requireWritable, type UndoResult } from "@ringtide/cluster";
 import {
   asRingtideError,
   counted,
@@ -104,7 +98,6 @@ export class UndoStatements {
     const { session, request } = context;
     const { into } = statement;
     await cluster.coordinator.catchUpMeta("strong", cluster.coordinator.writeDeadline(), request.signal);
-    await requireFeature(cluster, "deletions", "deletions can be undone");
     requireWritable(cluster.metaState);
     const records = this.#recordsOf(statement);
     await this.#guard.rights.require(session.principal, () => this.#missing(session, records, into), request.sql);
@@ -144,7 +137,6 @@ export class UndoStatements {
   /** Like UNDO, it runs as a listed query without a deadline. Returns the number of deletions that were listed. */
   async purge(id: RequestId | undefined, { session, request, now }: UndoContext): Promise<number> {
     const { cluster } = this.#options;
-    await requireFeature(cluster, "deletions", "deletions can be purged");
     if (this.#purges >= MAX_RUNNING)
       throw new RingtideError("OVERLOADED", `this node already runs ${MAX_RUNNING} PURGE statements: retry later`);
     const abort = new AbortController();

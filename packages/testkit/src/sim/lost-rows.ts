@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { type GroupNumber, hasCode, supports } from "@ringtide/common";
+import { type GroupNumber, hasCode } from "@ringtide/common";
 import { Violation } from "./checks/violation.ts";
 import type { Scene } from "./faults/fault.ts";
 import { compareReplicas, restsEvenly, whatIsMissing } from "./quiet-point.ts";
@@ -23,7 +23,7 @@ interface Point {
 export async function loseRows(scene: Scene): Promise<void> {
   const { cluster, count } = scene;
   const operated = cluster.nodes[0]?.node?.cluster;
-  if (operated === undefined || !supports(operated.metaState, "replacedFiles")) return;
+  if (operated === undefined) return;
   const { session } = await cluster.runFor(cluster.connect(), STEP_LIMIT_MS);
   const before = await cluster.runFor(readPoints(session), STEP_LIMIT_MS);
   await rest(cluster);

@@ -1,4 +1,4 @@
-import { groupName, META_GROUP, type NodeId, supports } from "@ringtide/common";
+import { groupName, META_GROUP, type NodeId } from "@ringtide/common";
 import type { SimCluster } from "./sim-cluster.ts";
 
 type Running = NonNullable<SimCluster["nodes"][number]["node"]>["cluster"];
@@ -96,7 +96,7 @@ function misplacedMetaVoters(first: Running, running: readonly Running[]): strin
 
 function metaVoterCounts({ metaState }: Running): readonly number[] {
   const { nodes, replicas } = metaState.plan;
-  if (!supports(metaState, "metaVoters") || nodes.length <= Math.max(3, replicas)) return [nodes.length];
+  if (nodes.length <= Math.max(3, replicas)) return [nodes.length];
   if (replicas > 3) return [replicas % 2 === 0 ? replicas + 1 : replicas];
   if (nodes.length === 4) return [3];
   return nodes.some(({ location }) => location !== undefined) ? [3, 5] : [5];

@@ -1,3 +1,4 @@
+import { MIN_CLUSTER_VERSION, MIN_ENCODER_VERSION } from "@ringtide/cluster";
 import { asRingtideError, type Config, type GroupNumber, type Passwords, type RingtideError } from "@ringtide/common";
 import { Node, type NodeOptions } from "@ringtide/server";
 import type { ReceiversConfig } from "@ringtide/session";
@@ -19,16 +20,8 @@ export const OWNER_KEY = "owner";
 /** The generation interval. The real one, an hour, is longer than a run. */
 export const GENERATION_INTERVAL_MS = 2000;
 
-/** The format versions that each release supports, oldest release first. */
-export const RELEASES = {
-  "0.1.0": { encoderVersion: 1, clusterVersion: 1 },
-  "0.2.0": { encoderVersion: 2, clusterVersion: 2 },
-  "0.3.0": { encoderVersion: 2, clusterVersion: 3 },
-  "0.4.0": { encoderVersion: 3, clusterVersion: 4 },
-  "0.5.0": { encoderVersion: 3, clusterVersion: 5 },
-} as const;
-
-export type Release = keyof typeof RELEASES;
+/** The format versions of the release from which a rolling upgrade works. */
+const PREVIOUS_RELEASE = { encoderVersion: MIN_ENCODER_VERSION, clusterVersion: MIN_CLUSTER_VERSION } as const;
 
 export type NodePorts = NodeOptions["ports"];
 
@@ -51,8 +44,8 @@ export class SimNode {
   readonly onFailure: ((error: RingtideError) => void)[] = [];
   /** Called when the machine has got an empty disk for a new node. */
   readonly onRenewed: (() => void)[] = [];
-  /** Limits the next start to the format versions of this release. Later starts use the newest versions. */
-  release: Release | undefined;
+  /** Limits the next start to the format versions of the previous release. Later starts use the newest versions. */
+  startsPreviousRelease = false;
   /** Replaces `cluster_rpc_ip` from the next start on. */
   advertisedHost: string | undefined;
   /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
@@ -115,9 +108,9 @@ export class SimNode {
     this.#stop = new AbortController();
     const fail = (error: unknown) => this.#fail(process, error);
     const config = this.#configToStart();
-    const versions = this.release === undefined ? {} : RELEASES[this.release];
+    const versions = this.startsPreviousRelease ? PREVIOUS_RELEASE : {};
     const { signal } = this.#stop;
-    this.release = undefined;
+    this.startsPreviousRelease = false;
     const ports = this.portWrappers.reduce<NodePorts>((inner, wrap) => wrap(inner), process);
     const { join } = this;
     const onRemoved = () => {

@@ -14,7 +14,7 @@ import { findDifferences, isSettled } from "./quiet-point.ts";
 import type { SeedContext } from "./run-seed.ts";
 import { SimCluster } from "./sim-cluster.ts";
 import { drawBlockRows, SMALL_SIZES } from "./sim-config.ts";
-import { RELEASES, type Release, type SimNode } from "./sim-node.ts";
+import type { SimNode } from "./sim-node.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -50,8 +50,6 @@ const SLOW_MACHINES_CHANCE = 0.25;
 
 /** Share of the seeds with nodes of an earlier version. */
 const OLD_PROGRAMS_CHANCE = 0.3;
-/** Share of those seeds with the previous release, from which most clusters upgrade. */
-const PREVIOUS_RELEASE_CHANCE = 0.5;
 
 /** Of every three seeds, the first has nodes that join and leave, and the second has replicas that differ. */
 const ELASTIC_EVERY = 3;
@@ -104,13 +102,11 @@ function drawSlowWorkMs(random: SeededRandom, nodes: number): (number | undefine
   });
 }
 
-/** In some seeds, makes nodes run an earlier release until their next start. Nodes cannot join those of 0.1.0. */
-function drawOldPrograms(random: SeededRandom, nodes: readonly SimNode[], isElastic: boolean): number {
+/** In some seeds, makes nodes run the previous release until their next start. */
+function drawOldPrograms(random: SeededRandom, nodes: readonly SimNode[]): number {
   if (!random.chance(OLD_PROGRAMS_CHANCE)) return 0;
   const old = nodes.filter(() => random.chance(0.5));
-  const releases = (Object.keys(RELEASES) as Release[]).filter((one) => !isElastic || one !== "0.1.0");
-  const release = random.chance(PREVIOUS_RELEASE_CHANCE) ? releases.at(-1) : random.pick(releases.slice(0, -1));
-  for (const node of old) node.release = release;
+  for (const node of old) node.startsPreviousRelease = true;
   return old.length;
 }
 
@@ -149,7 +145,7 @@ export class Simulation {
         slowWorkMs: slowWorkMs[position],
       }),
     });
-    const old = drawOldPrograms(new SeededRandom(seed ^ 0x0e2c0de2), this.cluster.nodes, this.isElastic);
+    const old = drawOldPrograms(new SeededRandom(seed ^ 0x0e2c0de2), this.cluster.nodes);
     coverage.add("node of an earlier version", old);
     for (const node of this.cluster.nodes) this.#watch(node);
     watchLogs(this.cluster, (line) => countLogLine(line, coverage));

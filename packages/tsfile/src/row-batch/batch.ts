@@ -1,5 +1,4 @@
 import { murmur3 } from "@ringtide/common";
-import { MAX_PLAIN_BYTES, MAX_PLAIN_ROWS, type PlainRow, plainBytes, plainRow } from "../plain-rows.ts";
 import type { RowLayout } from "../row-layout.ts";
 import { ERA_SPAN } from "../times.ts";
 import type { Value } from "../types.ts";
@@ -64,15 +63,6 @@ export class RowBatch<Device extends string | number = string> {
   /** Returns the names of each row. Code that runs for every write should avoid these objects. */
   names(): readonly { readonly device: Device; readonly measurements: readonly string[] }[] {
     return this.devices.map((device, row) => ({ device, measurements: this.layoutAt(row).measurements }));
-  }
-
-  /** Returns the rows in the format of clients, or undefined if one list of those cannot carry them. */
-  toPlainRows(this: RowBatch): readonly PlainRow[] | undefined {
-    if (this.rows > MAX_PLAIN_ROWS) return undefined;
-    const rows = this.devices.flatMap(
-      (device, row) => plainRow({ device, ...this.layoutAt(row) }, this.timeAt(row), this.valuesAt(row)) ?? [],
-    );
-    return rows.length === this.rows && plainBytes(rows) <= MAX_PLAIN_BYTES ? rows : undefined;
   }
 
   /** Returns these rows as a batch that shares the memory. */

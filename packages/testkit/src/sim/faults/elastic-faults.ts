@@ -1,4 +1,4 @@
-import { type NodeId, supports } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
 import { hasSettledMembers } from "../placement.ts";
 import type { SimNode } from "../sim-node.ts";
 import { isKnownAtOwnAddress } from "./address-faults.ts";
@@ -9,7 +9,7 @@ const AT_ONCE = { forMs: 0, end: () => undefined };
 
 /** Picks a node that can accept an operator's membership command. */
 function adviser(scene: Scene): SimNode | undefined {
-  const up = upNodes(scene).filter(({ node }) => node !== undefined && supports(node.cluster.metaState, "plan"));
+  const up = upNodes(scene).filter(({ node }) => node !== undefined);
   return up.length === 0 ? undefined : scene.random.pick(up);
 }
 

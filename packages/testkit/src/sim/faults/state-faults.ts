@@ -1,4 +1,4 @@
-import { type GroupNumber, groupName, META_GROUP, slotOf, supports } from "@ringtide/common";
+import { type GroupNumber, groupName, META_GROUP, slotOf } from "@ringtide/common";
 import { decodeCommand, encodeCommand } from "@ringtide/engine";
 import type { SimNode } from "../sim-node.ts";
 import { canSpareCopies, type Scene, type StartFault, spareNode } from "./fault.ts";
@@ -30,7 +30,7 @@ export const differingReplica: StartFault = (scene: Scene) => {
   const { random, say, differences, damaged } = scene;
   const node = canSpareCopies(scene) ? spareNode(scene) : undefined;
   const cluster = node?.node?.cluster;
-  if (node === undefined || cluster === undefined || !supports(cluster.metaState, "stateDigests")) return undefined;
+  if (node === undefined || cluster === undefined) return undefined;
   const groups = cluster.localStatus().replicas.map(({ group }) => group);
   const open = groups.filter((group) => group !== META_GROUP && !differences.had(cluster.self, group));
   if (open.length === 0) return undefined;

@@ -49,7 +49,7 @@ class FenceRun {
   readonly #lost: readonly SimNode[];
   readonly #survivors: readonly SimNode[];
   readonly #contacted: SimNode;
-  /** A survivor that holds back the cluster version. The plan then has no fence, only the identity files do. */
+  /** A survivor that holds back the cluster version. */
   readonly #older: SimNode | undefined;
   readonly #outage: (typeof OUTAGES)[number];
 
@@ -81,7 +81,7 @@ class FenceRun {
     const forcedMs = cluster.world.nowMs;
     if (this.#random.chance(0.5)) {
       this.#note("survivors lost power");
-      if (this.#older !== undefined) this.#older.release = "0.3.0";
+      if (this.#older !== undefined) this.#older.startsPreviousRelease = true;
       await this.#restart(this.#survivors);
     }
     await cluster.run(this.#random.between(0, 3000));
@@ -110,7 +110,7 @@ class FenceRun {
   async #form(): Promise<void> {
     const { cluster } = this;
     if (this.#older !== undefined) {
-      this.#older.release = "0.3.0";
+      this.#older.startsPreviousRelease = true;
       this.#note("older cluster version");
     }
     await cluster.form();

@@ -1,4 +1,10 @@
-import { NEWEST_CLUSTER_VERSION, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
+import {
+  MIN_CLUSTER_VERSION,
+  MIN_RELEASE,
+  NEWEST_CLUSTER_VERSION,
+  type ReplicaStatus,
+  replicaIn,
+} from "@ringtide/cluster";
 import { assert, type Config } from "@ringtide/common";
 import { Violation } from "../checks/violation.ts";
 import type { Coverage } from "../coverage.ts";
@@ -64,13 +70,12 @@ class RepairRun {
 
   constructor({ seed, world, random, coverage, say }: SeedContext, faults: RepairCase) {
     this.coverage = coverage;
-    // Only the cases that lose rows may need --allow-damaged, which a held cluster refuses.
-    this.#isHeld = seed % 4 === 3 && !mayLoseRows(faults);
+    this.#isHeld = seed % 4 === 3;
     const cluster = new SimCluster({
       seed,
       world,
       changes: SETTINGS,
-      flags: this.#isHeld ? { hold_upgrade_at: "0.4.0" } : {},
+      flags: this.#isHeld ? { hold_upgrade_at: MIN_RELEASE } : {},
     });
     this.cluster = cluster;
     this.group = new FaultyGroup(cluster, faults);
@@ -85,7 +90,7 @@ class RepairRun {
   async run(crashPlan: CrashPlan): Promise<void> {
     const { cluster, group } = this;
     await cluster.form();
-    const version = this.#isHeld ? 4 : NEWEST_CLUSTER_VERSION;
+    const version = this.#isHeld ? MIN_CLUSTER_VERSION : NEWEST_CLUSTER_VERSION;
     const hasVersion = ({ node }: SimNode): boolean => node?.cluster.metaState.clusterVersion === version;
     await cluster.runUntil(() => cluster.nodes.every(hasVersion), STEP_LIMIT_MS, `version ${version} is used`);
     this.#note(`cluster version ${version}`);
