@@ -92,14 +92,14 @@ function survivorLines({ withoutSurvivor = [], fenced = [] }: ForceReport, isTri
   return [`${countText(withoutSurvivor.length, "group")} without a surviving replica:`, ...lines];
 }
 
-function fenceLines({ fenced = [], withoutFence = [], silent }: ForceReport, isTrial: boolean): readonly string[] {
+function fenceLines({ fenced = [], withoutFence = [] }: ForceReport, isTrial: boolean): readonly string[] {
   if (fenced.length === 0) return [];
   return [
     `${isTrial ? "To be fenced" : "Fenced"} permanently: ${named(fenced)}. A fenced node stops when it reaches a survivor, and keeps its files.`,
-    ...withoutFence.map((node) => {
-      const reason = silent.includes(node) ? "does not respond" : "runs an older release";
-      return `Node ${node} cannot store the fence, because it ${reason}. It may still accept the lost nodes, so keep them switched off.`;
-    }),
+    ...withoutFence.map(
+      (node) =>
+        `Node ${node} cannot store the fence, because it does not respond. It may still accept the lost nodes, so keep them switched off.`,
+    ),
   ];
 }
 

@@ -133,7 +133,7 @@ export interface ConsoleHistory {
   readonly queryLatencyMs: readonly (number | null)[];
   /** On the node that has the least. */
   readonly diskFreeBytes: readonly (number | null)[];
-  /** The nodes whose recent samples are missing, because they do not respond or run an older release. */
+  /** The nodes whose recent samples are missing, because they do not respond. */
   readonly missingNodes: readonly number[];
 }
 

@@ -78,7 +78,7 @@ export interface CopyNext {
 export interface Collecting {
   readonly node: number;
   readonly warning?: string;
-  /** The node's data directories after the first. Nodes of 0.3 do not send it. */
+  /** The node's data directories after the first. */
   readonly otherDirectories?: readonly string[];
 }
 

@@ -180,7 +180,7 @@ export interface ForceReport {
   readonly senders?: readonly string[];
   /** The nodes that the survivors reject from now on. */
   readonly fenced?: readonly number[];
-  /** The remaining members that cannot store the fence, because they are silent or run an older release. */
+  /** The remaining members that cannot store the fence, because they are silent. */
   readonly withoutFence?: readonly number[];
   /** The groups of which no responding node has any data. */
   readonly withoutSurvivor?: readonly {

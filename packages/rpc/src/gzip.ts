@@ -6,7 +6,7 @@ import { PortSetting } from "./settings.ts";
 
 /*
  * gzip for single messages (gRPC over HTTP/2, "Message-Encoding"). A port announces in its HTTP/2 settings that it
- * accepts gzip, so a caller knows that before its first call. Releases up to 0.3.0 do not announce it.
+ * accepts gzip, so a caller knows that before its first call.
  */
 
 export function acceptsGzip({ customSettings }: Settings): boolean {

@@ -5,7 +5,7 @@ import type { BlockCause, GroupPort } from "./group-port.ts";
 import type { DiskLevel } from "./liveness-report.ts";
 import type { ProgressNote } from "./progress.ts";
 
-/** A node's report on its replica of one group. Older nodes may omit the optional fields. */
+/** A node's report on its replica of one group. */
 export interface ReplicaStatus {
   readonly group: GroupNumber;
   readonly name: string;
@@ -19,9 +19,9 @@ export interface ReplicaStatus {
   readonly durableIndex: number;
   /** Everything up to this index is in files, so the log can be truncated up to it. */
   readonly checkpointIndex: number;
-  /** The total size of the data files. Nodes before 0.2 do not send it. */
+  /** The total size of the data files. */
   readonly fileBytes?: number;
-  /** What the replica counts toward max_series. Nodes of 0.4 and earlier do not send it. */
+  /** What the replica counts toward max_series. */
   readonly series?: number;
   /** The index of the oldest entry in the log. */
   readonly firstIndex?: number;
@@ -40,7 +40,7 @@ export interface ReplicaStatus {
   readonly stateDigests?: readonly StateDigest[];
   /** The replica sent a snapshot that no majority could compare, and not all voters have agreed with it since. */
   readonly gaveUncompared?: boolean;
-  /** Another replica has contradicted this one, and no majority has confirmed it since. Absent before 0.5. */
+  /** Another replica has contradicted this one, and no majority has confirmed it since. */
   readonly isSuspect?: boolean;
   readonly incoming?: IncomingSnapshot;
   readonly lastTerm?: number;
@@ -143,7 +143,7 @@ export interface ReceiversStatus {
   readonly failures: readonly { readonly receiver: string; readonly error: string }[];
 }
 
-/** What a node's listeners report. Nodes of 0.3 and earlier send none of it. */
+/** What a node's listeners report. */
 export interface EndpointsStatus {
   /** The counters of the HTTP and MQTT protocols. Absent until one of them is used. */
   readonly protocols?: readonly ProtocolStatus[];
@@ -262,7 +262,7 @@ export interface DiskMove {
   readonly isAutomatic: boolean;
 }
 
-/** What a node reports about its data directories. Nodes of 0.3 and earlier send none of it. */
+/** What a node reports about its data directories. */
 export interface DisksStatus {
   /** Absent before 0.6. */
   readonly spaceShortages?: readonly SpaceShortage[];
@@ -318,10 +318,10 @@ export interface TimeDoubt {
   readonly remainingMs?: number;
 }
 
-/** A node's report on itself. Older nodes may omit the optional fields. */
+/** A node's report on itself. */
 export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   readonly node: NodeId;
-  /** The node's release. Nodes before 0.2 do not send it. */
+  /** The node's release. */
   readonly version?: string;
   readonly longestTurnMs: number;
   readonly oldestPendingSyncMs: number;
@@ -345,10 +345,9 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   /** Set while the node transfers its leaderships because it is much slower than the others. */
   readonly slow?: Slowness;
   readonly settings?: NodeSettings;
-  /** Nodes of 0.3 and earlier do not send it. */
   readonly series?: SeriesStatus;
   readonly doors?: EndpointAddresses;
-  /** The address of the IoTDB port. Nodes of 0.2 use this field, because they do not know `doors`. */
+  /** The address of the IoTDB port. */
   readonly iotdb?: Address;
   /** The clusters that have sent rows to the node since it started. Absent if there are none. */
   readonly sources?: readonly SourceContact[];
@@ -364,13 +363,12 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   readonly missingDisks?: readonly { readonly node: NodeId; readonly directory: string }[];
   /** The errors that keep this node's sync clients from sending, if there are any. */
   readonly senderTroubles?: readonly SyncClientError[];
-  /** The default retention policies that they omit. Release 0.5.0 ignores this field, so its `doctor` does not fail. */
+  /** The default retention policies that they omit. */
   readonly senderOmissions?: readonly SyncClientError[];
   /** The status of the collector and the SyncTools. Absent until one of them has contacted the node. */
   readonly exportPrograms?: ExportProgramsStatus;
   /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */
   readonly unsavedProgress?: readonly ProgressNote[];
-  /** Nodes of 0.4 and earlier do not send it. */
   readonly alertReceivers?: ReceiversStatus | undefined;
   readonly replicas: readonly ReplicaStatus[];
 }

@@ -15,7 +15,7 @@ export function newestReplica(statuses: Statuses, group: GroupNumber): ReplicaSt
     .sort((a, b) => b.term - a.term || leads(b) - leads(a) || b.lastIndex - a.lastIndex)[0];
 }
 
-/** Returns the sets of voters that each need a majority: two during a membership change. Old releases report none. */
+/** Returns the sets of voters that each need a majority: two during a membership change. */
 export function voterSets(
   replica: Pick<ReplicaStatus, "voters" | "votersOutgoing"> | undefined,
   members: readonly NodeId[],

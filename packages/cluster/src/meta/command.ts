@@ -17,10 +17,7 @@ import { TEMPLATE_COMMAND } from "./templates.ts";
 import { VERSION_COMMAND } from "./versions.ts";
 import { WIDENING_NOTE } from "./widenings.ts";
 
-/**
- * The parts of the meta state, which `makeParts` creates. The leader refuses a part's commands until all nodes support
- * its `feature`, because they would stop the meta group of an older release. `refusal` says what such a release lacks.
- */
+/** The commands of each part of the meta state. `makeParts` creates the parts. */
 export const PARTS = {
   storageGroups: STORAGE_GROUP_COMMAND,
   versions: VERSION_COMMAND,

@@ -20,7 +20,7 @@ import { JsonCall, retryOnReset } from "../transport/json-call.ts";
 
 /** The result of comparing the replicas of a group at one log position. */
 interface ComparedGroup {
-  /** 0 if the group has no leader to choose a position, or some nodes run an older version. */
+  /** 0 if the group has no leader to choose a position. */
   readonly index: number;
   readonly replicas: ReadonlyMap<NodeId, ContentStanding>;
 }

@@ -10,13 +10,11 @@ import {
   RingtideError,
 } from "@ringtide/common";
 import type { FileIdentity } from "@ringtide/engine";
-import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import type { GroupDisks } from "../base/group-disks.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
-import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
-import { BlockRepair, type DamagedFile, type Repaired } from "./block-repair.ts";
+import { BlockRepair, type Repaired } from "./block-repair.ts";
 
 export interface FileRepairOptions extends TaskPorts {
   readonly disk: Disk;
@@ -176,15 +174,10 @@ export class FileRepair {
           `${name} needs ${sizeBytes} bytes to be repaired, but the disk has ${roomBytes} above disk_reserve_bytes: free some space, and the repair resumes automatically`,
         ),
       };
-    const older: NodeId[] = [];
     const mergedBy: NodeId[] = [];
     let trouble: RingtideError | undefined;
     const onFailure = (peer: NodeId, error: unknown) => {
       const known = asRingtideError(error);
-      if (known.code === "UNSUPPORTED") {
-        older.push(peer);
-        return;
-      }
       trouble = known;
       if (known.code === "DISK_NOT_FOUND" && !mergedBy.includes(peer)) mergedBy.push(peer);
       const { code, message } = known;
@@ -195,35 +188,7 @@ export class FileRepair {
       path: `${snapshot.directory}/${name}`,
       newPath: `${repairIn(directory)}/${name}`,
     };
-    const repaired = (await this.#blockRepair.repair(damaged)) ?? (await this.#fetchWhole(damaged, older));
+    const repaired = await this.#blockRepair.repair(damaged);
     return { ...(repaired && { repaired }), mergedBy: mergedBy.sort((a, b) => a - b), ...(trouble && { trouble }) };
-  }
-
-  /** Nodes before cluster version 3 send only whole files. */
-  async #fetchWhole(damaged: DamagedFile, peers: readonly NodeId[]): Promise<Repaired | undefined> {
-    const { disk } = this.#options;
-    const { group, identity, newPath, storage, onFailure, signal } = damaged;
-    for (const peer of peers) {
-      try {
-        await disk.unlink(newPath);
-        const part = (offset: number) => this.#part(peer, group, identity.name, offset);
-        const { receivedBytes } = await receiveFile(disk, newPath, identity.sizeBytes, part);
-        await storage.replaceFile(identity.name, newPath);
-        return { from: [peer], blocks: 0, receivedBytes };
-      } catch (error) {
-        signal.throwIfAborted();
-        onFailure(peer, error);
-      } finally {
-        await disk.unlink(newPath);
-      }
-    }
-    return undefined;
-  }
-
-  #part(peer: NodeId, group: GroupNumber, name: string, offset: number): AsyncIterable<Uint8Array> {
-    const { clock, partTimeoutMs: waitMs, connectionTo, passed } = this.#options;
-    const request = encodeMessage(FilePartRequest, { group, snapshotIndex: 0, name, offset });
-    const { signal } = this.task;
-    return fromPeer({ peer, connectionTo, method: "FilePart", request, name, clock, waitMs, signal, passed });
   }
 }

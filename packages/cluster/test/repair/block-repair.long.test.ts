@@ -1,4 +1,4 @@
-import { type Net, RingtideError } from "@ringtide/common";
+import type { Net } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { withServerStreams } from "../support/changed-streams.ts";
 import { GROUP } from "../support/nodes.ts";
@@ -25,12 +25,11 @@ async function withFile(nodes: VirtualNodes) {
 
 const isWhole = (nodes: VirtualNodes, id: number) => nodes.replica(id).storage.damagedFiles().length === 0;
 
-/** Counts the response bytes that the node receives. The named method fails as on a node that does not support it. */
-function counting(received: Map<string, number>, unknown = ""): (net: Net) => Net {
+/** Counts the response bytes that the node receives. */
+function counting(received: Map<string, number>): (net: Net) => Net {
   return (net) =>
     withServerStreams(net, (connection) => ({
       async *serverStream(method, ...call) {
-        if (method === unknown) throw new RingtideError("UNSUPPORTED", `${method} is not known here`);
         for await (const message of connection.serverStream(method, ...call)) {
           received.set(method, (received.get(method) ?? 0) + message.length);
           yield message;
@@ -68,17 +67,4 @@ it("repairs a file that is damaged at a different offset on each replica", () =>
       expect(isSound(id)).toBe(true);
       expect(await timesAt(nodes.node(id))).toEqual(range(ROWS));
     }
-  }));
-
-it("fetches the whole file from nodes that do not support block repair", () =>
-  simulate(async (nodes) => {
-    const { sizeBytes, damageBlock, isSound } = await withFile(nodes);
-    await nodes.stop(3);
-    damageBlock(3, 3);
-    const received = new Map<string, number>();
-    await nodes.start(3, { net: counting(received, "BlockDigests") });
-    await nodes.replica(3).storage.verify(new AbortController().signal);
-    await nodes.until("the file is intact", () => isWhole(nodes, 3));
-    expect(isSound(3)).toBe(true);
-    expect(received.get("FilePart")).toBe(sizeBytes);
   }));

@@ -8,7 +8,7 @@ const MAX_TOPICS = 20;
 type Facts = Pick<ClusterFacts, "statuses" | "precision">;
 type Counted = ProtocolStatus & { readonly node: NodeId };
 
-/** Adds up the protocol counters of all nodes that respond. Nodes of earlier releases have none. */
+/** Adds up the protocol counters of all nodes that respond. */
 export function protocolsReport({ statuses, precision }: Facts, { withClientPorts = false } = {}): ProtocolsReport {
   const counted = Array.from(statuses).flatMap(([node, status]) => {
     const { protocols = [], clientPorts = [] } = status ?? {};
