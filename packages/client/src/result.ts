@@ -430,7 +430,6 @@ function set(row: Record<string, unknown>, name: string, value: unknown): void {
   else Object.defineProperty(row, name, { value, enumerable: true, writable: true, configurable: true });
 }
 
-const SPACE_BEFORE_KEYWORD = /[^\S\0-\x7f](?:from|where|group|having|fill|without|order|s?limit|s?offset|align)\b/i;
 const FUNCTION_OF = /^(\w+\()(.*)$/s;
 
 /**
@@ -438,8 +437,7 @@ const FUNCTION_OF = /^(\w+\()(.*)$/s;
  * the result's columns, so that property names do not depend on the stored data.
  */
 export function deviceOf(sql: string): string | undefined {
-  // The node prefers the usual reading, which is valid if such spaces come before keywords.
-  const scanner = new SqlScanner(sql, { reading: SPACE_BEFORE_KEYWORD.test(sql) ? "usual" : "long" });
+  const scanner = new SqlScanner(sql);
   // If no path follows, `from` is an alias.
   for (let last = ""; last.toLowerCase() !== "from" || !/^root/i.test(scanner.text); ) {
     last = scanner.text;
@@ -462,11 +460,8 @@ export function deviceOf(sql: string): string | undefined {
  */
 export function namesOf(columns: readonly { readonly name: string }[], hasTime: boolean, device: string | undefined) {
   const taken = new Set(hasTime ? ["time"] : []);
-  // The node reads the end of `root.a--word` as a comment if there is no such path.
-  const isWhole = columns.some(({ name }) => name.includes(`${device}.`));
-  const path = isWhole ? device : device?.replace(/--[^."]*$/, "");
   return columns.map(({ name }) => {
-    const short = path === undefined ? name : shortened(name, `${path}.`);
+    const short = device === undefined ? name : shortened(name, `${device}.`);
     const free = taken.has(short) ? name : short;
     taken.add(free);
     return free;

@@ -19,7 +19,7 @@ import { Result, ResultReader, type RunningStatement } from "./result.ts";
 import { completeOrRepeat } from "./result-failover.ts";
 import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
-import { bindStatement, bindText, type SqlParameter, SqlStatement, withQuotedDashes } from "./sql.ts";
+import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
 import { type Precision, precisionOf } from "./time.ts";
 import { type WatchEvent, watchEvents } from "./watch.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
@@ -148,7 +148,7 @@ export class Session {
    */
   async execute(statement: string | SqlStatement, options: ExecuteOptions = {}): Promise<Result> {
     const policy = this.#policy(options.signal);
-    const sql = withQuotedDashes(this.#bound(statement, options.parameters));
+    const sql = this.#bound(statement, options.parameters);
     const isRead = onlyReads(sql);
     const sequence = isRead ? 0 : this.#sequences.next();
     const deadline = options.timeoutMs ? new Deadline(policy.clock, options.timeoutMs) : undefined;

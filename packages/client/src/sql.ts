@@ -1,13 +1,4 @@
-import {
-  hasSeparator,
-  hexText,
-  isNode,
-  type NameReading,
-  quotedNode,
-  RingtideError,
-  SqlScanner,
-  ticksLiteral,
-} from "@ringtide/common";
+import { hasSeparator, hexText, isNode, quotedNode, RingtideError, SqlScanner, ticksLiteral } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, ticksOf } from "./time.ts";
 
@@ -56,32 +47,8 @@ class SqlPath {
 function nodeOf(name: string): string {
   if (typeof name !== "string" || name === "") throw noPath(name, "expected a non-empty string");
   if (!isNode(name)) return quotedNode(name);
-  // Backquotes are not part of the name. Without them, its end would depend on the node's release and the text after it.
+  // Backquotes are not part of the name. Without them, a node of 0.6.0 could end it early, and a deletion could be refused.
   return name.startsWith('"') || !hasSeparator(name) ? name : `\`${name}\``;
-}
-
-/**
- * Puts the names with two dashes in a deletion's paths into backquotes. A node of release 0.4.0 or earlier would read the
- * dashes as a comment, and delete everything below a shorter path.
- */
-export function withQuotedDashes(text: string): string {
-  if (!text.includes("--")) return text;
-  const scanner = new SqlScanner(text, { reading: "usual" });
-  if (!scanner.next() || !/^(?:delete|drop)$/i.test(scanner.text)) return text;
-  let quoted = "";
-  let from = 0;
-  while (scanner.next()) {
-    if (scanner.kind !== "word") continue;
-    // Dashes in the last name may be meant as a comment. Where that is plausible, the server must see them to report it.
-    const goesOn = /^[ \t]+where\b/i.test(text.slice(scanner.end, scanner.end + 100));
-    const nodes = scanner.text.split(".").map((node, at, { length }) => {
-      const isCertain = at > 0 && (at < length - 1 || goesOn || /:.*[^-]$/s.test(node));
-      return isCertain && node.includes("--") && isNode(node) ? nodeOf(node) : node;
-    });
-    quoted += text.slice(from, scanner.start) + nodes.join(".");
-    from = scanner.end;
-  }
-  return quoted + text.slice(from);
 }
 
 function noPath(given: unknown, why: string): RingtideError {
@@ -193,9 +160,9 @@ export function bindStatement({ texts, parameters }: SqlStatement, precision: Pr
 }
 
 /** Returns the offset of each `?` outside strings, quoted names and comments. SQL has no other use for `?` there. */
-function placesIn(text: string, reading: NameReading = "long"): number[] {
+function placesIn(text: string): number[] {
   const places: number[] = [];
-  for (const scanner = new SqlScanner(text, { reading }); scanner.next(); )
+  for (const scanner = new SqlScanner(text); scanner.next(); )
     if (text.charAt(scanner.start) === "?") places.push(scanner.start);
   return places;
 }
@@ -206,7 +173,7 @@ function bind(
   parameters: readonly SqlParameter[],
   precision: Precision,
 ): string {
-  const isAmbiguous = /--|\/\*/.test(text) && placesIn(text, "short").join() !== places.join();
+  const isAmbiguous = /\S(?:--|\/\*)/.test(text);
   let bound = "";
   let from = 0;
   places.forEach((place, i) => {

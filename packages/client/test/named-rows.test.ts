@@ -11,7 +11,7 @@ describe("deviceOf", () => {
     ["SELECT s AS from FROM root.a.b;", "root.a.b"],
     ["SELECT 'from root.x', d1.from -- from root.y\n/* from root.z */ FROM root.a/* c */", "root.a"],
     ['SELECT s FROM root.a."b, c d".e WHERE s = 1', 'root.a."b, c d".e'],
-    ["SELECT s FROM root.a-- comment", "root.a"],
+    ["SELECT s FROM root.a -- comment", "root.a"],
     ["SELECT s FROM root.a--b", "root.a--b"],
     ["SELECT s FROM root.`a&&b`.c\u00a0d LIMIT 1", "root.a&&b.c\u00a0d"],
     ["SELECT s FROM root.a, root.b", undefined],
@@ -35,11 +35,6 @@ describe("deviceOf", () => {
       "root.a.d.s",
     ]);
     expect(namesOf(named, true, undefined)).toEqual(columns);
-  });
-
-  it.each(["root.a", "root.a--b"])("namesOf shortens names if the node reads root.a--b as %s", (device) => {
-    const columns = [{ name: `${device}.s` }, { name: `abs(${device}.s)` }];
-    expect(namesOf(columns, true, deviceOf("SELECT s, abs(s) FROM root.a--b"))).toEqual(["s", "abs(s)"]);
   });
 });
 

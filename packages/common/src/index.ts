@@ -37,7 +37,7 @@ export {
 } from "./retention-policies.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
-export { hasSeparator, mayFollowPath, type NameReading, skipInName, withQuotedEnd } from "./sql-names.ts";
+export { hasSeparator, skipInName, withQuotedEnd } from "./sql-names.ts";
 export { endOfQuoted, firstWordOf, hasInto, SqlScanner, skipBlank, trimSql } from "./sql-text.ts";
 export * from "./time.ts";
 export { isTransient } from "./transient.ts";

@@ -1,16 +1,10 @@
 /*
- * Decides where a name without quotes ends in SQL. Names may contain two dashes, `&&` and spaces beyond ASCII, and
- * patterns may contain a slash before a star. Elsewhere, the same characters start a comment, mean AND or separate words.
+ * Decides where a name without quotes ends in SQL. Two dashes, `&&` and spaces beyond ASCII belong to the name that they
+ * touch, because names may contain them. Elsewhere they start a comment, mean AND or separate words. A pattern may
+ * contain a slash before a star, so after a path these start a comment only if it is closed.
  */
 
 import { isNode } from "./names.ts";
-
-/**
- * - `short`: these characters always end a name, as they did up to release 0.4.0.
- * - `usual`: they belong to the name where ending it would leave a valid statement about another path.
- * - `long`: `&&` and spaces beyond ASCII also join two words.
- */
-export type NameReading = "short" | "usual" | "long";
 
 /** Includes the dots of paths, the braces of placeholders, and the backslash of escapes. */
 const CHAR = String.raw`\w:@#$%*+.{}\\`;
@@ -18,97 +12,52 @@ const BEYOND_ASCII = String.raw`[^\s\0-\x7f]`;
 const SPACE_BEYOND_ASCII = String.raw`[^\S\0-\x7f]`;
 const SLASH = String.raw`/(?!\*)`;
 
-/** The characters that are part of a name in every reading. */
+/** The characters that are part of a name wherever they are. */
 const PLAIN = new RegExp(`(?:[${CHAR}]+|${BEYOND_ASCII}|-(?!-)|&(?!&)|${SLASH})*`, "y");
-const REST = new RegExp(String.raw`(?:[${CHAR}&\-\x80-\uffff]+|${SLASH})*`, "y");
-const REST_BEFORE_SPACE = new RegExp(`(?:[${CHAR}&-]+|${BEYOND_ASCII}|${SLASH})*`, "y");
 const SPACES = new RegExp(`${SPACE_BEYOND_ASCII}*`, "y");
 const COMMENT_MARK = /\/\*|\*\//g;
 
-const CLAUSE_WORDS =
-  "from|into|where|as|and|or|not|in|is|like|regexp|between|when|then|else|group|having|fill|without|order|asc|desc|" +
-  "limit|offset|slimit|soffset|align|disable|values|with";
 const KEYWORD = new RegExp(
-  `^(?:${CLAUSE_WORDS}|select|insert|delete|create|drop|alter|show|by|root|time|true|false|null|nan|timeseries|password)$`,
+  "^(?:from|into|where|as|and|or|not|in|is|like|regexp|between|when|then|else|group|having|fill|without|order|asc|desc|" +
+    "limit|offset|slimit|soffset|align|disable|values|with|select|insert|delete|create|drop|alter|show|by|root|time|" +
+    "true|false|null|nan|timeseries|password)$",
   "i",
 );
 /** A number, date or duration, possibly after an operator. Also a wildcard on its own. */
 const NUMBER = /^[*/%]*(?:\.?\d(?:[\d.:+*/%-]|(?<=\d)(?:mo|[mun]s|[ywdhmsetz]))*)?$/i;
-/** What a statement can have after a name. The words of a comment rarely begin like this. */
-const AFTER_NAME = new RegExp(
-  String.raw`[^\S\n]*(?:$|[\n,;()<>=!+*/%&|-])|\s+(?:[\d?]|(?:${CLAUSE_WORDS}|end|nulls|level|details|aligned|tags|` +
-    String.raw`attributes|add|set|drop|rename|upsert|to|on|inf|boolean|int32|int64|float|double|text|string|blob|date|timestamp)\b)`,
-  "iy",
-);
-/** What a statement can have after a path. Unlike AFTER_NAME, it lacks common words such as `to` and `in`. */
-const AFTER_PATH = new RegExp(
-  String.raw`[^\S\n]*(?:$|[\n,;]|--|/\*)|\s+(?:\(\s*time|(?:\d\w*|inf|\?)\s*(?:;|$)|` +
-    String.raw`(?:where|s?limit|s?offset|fill|having|without|disable|(?:group|order|align)\s+by)\b)`,
-  "iy",
-);
-const AFTER_TRAILING_SPACE = /$|[\s,;().]/y;
-
-/** No decision looks further back than this, which keeps the scan linear. */
-const LOOK_BACK = 256;
+/** No keyword or number is longer. The limit keeps the scan linear. */
+const MAX_WORD_LENGTH = 256;
 
 /**
  * Returns the end of the unquoted characters at `from`, in a name or path that begins at `start`. It may have quoted
  * nodes before `from`.
  */
-export function endOfName(text: string, start: number, from: number, reading: NameReading): number {
+export function endOfName(text: string, start: number, from: number): number {
   for (let at = from; ; ) {
     const end = endOfMatch(PLAIN, text, at);
-    at = skipInName(text, start, end, reading);
+    at = skipInName(text, start, end);
     if (at === end) return end;
   }
 }
 
 /** Skips the characters at `at` if they could end the name that begins at `start`, but belong to it. */
-export function skipInName(text: string, start: number, at: number, reading: NameReading): number {
+export function skipInName(text: string, start: number, at: number): number {
   const char = text.charAt(at);
-  if (reading === "short" || (char !== "-" && char !== "&" && char !== "/" && char < "\x80")) return at;
-  const before = text.slice(Math.max(start, at - LOOK_BACK), at);
-  if ("'\"`".includes(before.slice(-1)) || KEYWORD.test(before) || NUMBER.test(before)) return at;
-  const node = before.slice(before.lastIndexOf(".") + 1);
-  // Text that was copied from a web page may have such spaces between all its words.
-  const spacesSeparate = start > 0 && endOfMatch(SPACES, text, start - 1) >= start;
-  const rest = spacesSeparate ? REST_BEFORE_SPACE : REST;
+  if ((char !== "-" && char !== "&" && char !== "/" && char < "\x80") || "'\"`".includes(text.charAt(at - 1)))
+    return at;
+  const word = at - start > MAX_WORD_LENGTH ? undefined : text.slice(start, at);
+  if (word !== undefined && (KEYWORD.test(word) || NUMBER.test(word))) return at;
   if (text.startsWith("/*", at)) {
-    const isPath = node.length < at - start;
+    const isPath = word === undefined || word.includes(".");
     return isPath && !isClosedComment(text, at) ? at + 2 : at;
   }
-  if (text.startsWith("--", at)) return skipDashes(text, at, node, rest, reading) ?? at;
-  if (text.startsWith("&&", at)) {
-    if (node.includes(":")) return endOfMatch(rest, text, at);
-    return reading === "long" ? at + 2 : at;
-  }
-  if (spacesSeparate) return at;
-  const end = endOfMatch(SPACES, text, at);
-  if (text.startsWith("--", end)) return skipDashes(text, end, node, rest, reading) ?? at;
-  return reading === "long" || endOfMatch(AFTER_TRAILING_SPACE, text, end) >= 0 ? end : at;
+  if (text.startsWith("--", at) || text.startsWith("&&", at)) return at + 2;
+  // Text that was copied from a web page may have such spaces between all its words.
+  const followsSpace = start > 0 && endOfMatch(SPACES, text, start - 1) >= start;
+  return followsSpace ? at : endOfMatch(SPACES, text, at);
 }
 
-/** Returns the end of the name if the dashes at `at` continue its `node`, and undefined if they start a comment. */
-function skipDashes(text: string, at: number, node: string, rest: RegExp, reading: NameReading): number | undefined {
-  const end = endOfMatch(rest, text, at);
-  const attached = text.slice(at, end);
-  const [isTag, hasOnlyDashes] = [node.includes(":"), !/[^-]/.test(attached)];
-  if (node === "" || attached.includes(".") || (isTag && !hasOnlyDashes)) return end;
-  if (node === "*" || node === "**") return undefined;
-  const next = text.charAt(end);
-  // Dashes before a space start a comment. Tags are an exception, because senders write `--` for a missing value.
-  if (hasOnlyDashes && /\s/.test(next)) return isTag && mayFollowPath(text, end) ? end : undefined;
-  // `a--, b` is a common way to comment out the rest of a list.
-  if (hasOnlyDashes && next === "," && !isTag && reading === "usual") return undefined;
-  return endOfMatch(AFTER_NAME, text, end) >= 0 ? end : undefined;
-}
-
-/** True if the text at `at` looks like the rest of a statement after a path, rather than the words of a comment. */
-export function mayFollowPath(text: string, at: number): boolean {
-  return endOfMatch(AFTER_PATH, text, at) >= 0;
-}
-
-/** Puts the last name of a path into backquotes if it has dashes that could be read as a comment. */
+/** Puts the last name of a path into backquotes if it has dashes, which a node of 0.6.0 could read as a comment. */
 export function withQuotedEnd(path: string): string {
   const at = path.lastIndexOf(".") + 1;
   const last = path.slice(at);
@@ -127,7 +76,7 @@ function endOfMatch(pattern: RegExp, text: string, at: number): number {
   return pattern.test(text) ? pattern.lastIndex : -1;
 }
 
-/** True if the text has characters that end an unquoted name in the `short` reading, although names may contain them. */
+/** True if the text has characters that names may contain, but that have another meaning outside names. */
 export function hasSeparator(text: string): boolean {
   return SEPARATOR.test(text);
 }

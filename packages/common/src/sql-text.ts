@@ -1,4 +1,4 @@
-import { endOfName, type NameReading } from "./sql-names.ts";
+import { endOfName } from "./sql-names.ts";
 
 /*
  * Strings, comments and words in SQL. The parser, the splitting of scripts and the client library share this code,
@@ -53,8 +53,6 @@ export function endOfQuoted(text: string, from: number, escapes = true): number 
 }
 
 interface ScanRules {
-  /** Default: `long`, which finds a comment only where the parser does in every reading. */
-  readonly reading?: NameReading;
   /** Whether a backslash escapes a quote inside a string. Default: true. */
   readonly escapes?: boolean;
   /** Makes a backquote that is not closed on its line a symbol, so that a stray one cannot join a script's statements. */
@@ -116,7 +114,7 @@ export class SqlScanner {
     if (this.#sql.startsWith("/*", this.start)) return -1;
     // Names may contain these operators, but do not begin with them.
     if (first === "-" || first === "+" || first === "&") return this.start;
-    return endOfName(this.#sql, this.pathStart, this.start, this.#rules.reading ?? "long");
+    return endOfName(this.#sql, this.pathStart, this.start);
   }
 }
 
@@ -129,12 +127,11 @@ export function trimSql(sql: string): string {
   return sql.slice(0, end).trimStart();
 }
 
-/** True when a statement has the word INTO in any reading, so that it may write although it begins with SELECT. */
+/** True when a statement has the word INTO, so that it may write although it begins with SELECT. */
 export function hasInto(sql: string): boolean {
   if (!/into/i.test(sql)) return false;
-  for (const reading of ["short", "usual", "long"] as const)
-    for (const scanner = new SqlScanner(sql, { reading }); scanner.next(); )
-      if (scanner.kind === "word" && /(?:^|\*)into$/i.test(scanner.text)) return true;
+  for (const scanner = new SqlScanner(sql); scanner.next(); )
+    if (scanner.kind === "word" && /(?:^|\*)into$/i.test(scanner.text)) return true;
   return false;
 }
 

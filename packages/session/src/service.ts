@@ -17,7 +17,7 @@ import { requireTimesOf1970 } from "./doubtful-times.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
-import { nameOrComment, runAmbiguous } from "./name-readings.ts";
+import { withNotesOnNames } from "./name-notes.ts";
 import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import { DefaultPolicies } from "./policies/defaults.ts";
@@ -247,22 +247,16 @@ export class SessionService {
     });
   }
 
-  async #parse({ principal, zone }: Session, sql: string, syntax: Syntax): Promise<ParsedStatement> {
+  #parse({ zone }: Session, sql: string, syntax: Syntax): Promise<ParsedStatement> {
     const { precision } = this.#options;
     const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords, checksTimes: true };
-    const statement: ParsedStatement = await parseInTurns(sql, options, this.#options);
-    if (statement.ambiguity === undefined) return statement;
-    const mayKnow = (path: string): boolean =>
-      this.#guard.rights.may(principal.name, "READ_TIMESERIES", path) ||
-      this.#guard.rights.may(principal.name, "DELETE_TIMESERIES", path) ||
-      this.mayInsert(principal, path);
-    return nameOrComment(statement, this.#options, mayKnow);
+    return parseInTurns(sql, options, this.#options);
   }
 
   /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */
   perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {
-    const run = (one: Statement) => this.#perform(session, one, request);
-    return statement.ambiguity === undefined ? run(statement) : runAmbiguous(statement, run);
+    const running = this.#perform(session, statement, request);
+    return statement.ambiguity === undefined ? running : withNotesOnNames(statement, running);
   }
 
   async #perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {

@@ -47,9 +47,18 @@ it("long names count against max_series by their size, until they are deleted", 
   await insert(16);
 });
 
-it("two dashes that end a statement are a comment, unless that path exists", async () => {
+it("what touches a name is a part of it, whichever series exist", async () => {
   const at = await backingUp({ nodes: 1 });
-  await at.sql("INSERT INTO root.db.a(time, v, `w--`) VALUES (1, 1, 2)");
-  expect(await at.rows("SELECT v FROM root.db.a--")).toEqual(["1 1"]);
+  await at.sql("INSERT INTO root.db.a(time, v, w--, p, q, r&&d) VALUES (1, 1, 2, true, true, 7)");
   expect(await at.rows("COUNT TIMESERIES root.db.a.w--")).toEqual(["1"]);
+  expect(await at.rows("SELECT r&&d FROM root.db.a")).toEqual(["1 7"]);
+  for (const sql of [
+    "SELECT v FROM root.db.a--",
+    "SELECT v FROM root.db.a--device\nLIMIT 1",
+    "SELECT p&&q FROM root.db.a",
+    "DELETE FROM root.db.a.v--old",
+    "DELETE TIMESERIES root.db.a.v--old",
+  ])
+    expect(await refusal(at.sql(sql)), sql).toMatch(/^PATH_NOT_FOUND: .*was read as one path/s);
+  expect(await at.rows("SELECT v FROM root.db.a")).toEqual(["1 1"]);
 });

@@ -1,10 +1,11 @@
-import { PRIVILEGE_NAMES, SqlScanner, trimSql } from "@ringtide/common";
+import { PRIVILEGE_NAMES, RingtideError, SqlScanner, skipBlank, trimSql } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Completion } from "./ast/ast.ts";
 import { CALLED } from "./catalogue/functions.ts";
 import { candidatesAfter, contextualKeywordOf } from "./grammar/expected.ts";
 import { scan } from "./grammar/scan.ts";
 import { Fault, isOfferedKeyword, SingleValue, Word } from "./grammar/tokens.ts";
+import { parse } from "./parse.ts";
 
 /**
  * Splits text at the semicolons outside strings, quoted names and comments. `statements` have no semicolon and are
@@ -22,14 +23,44 @@ export function findStatements(text: string): {
 } {
   const statements: { readonly text: string; readonly offset: number }[] = [];
   let start: number | undefined;
+  /** Set if a name of the statement has dashes on the line that ends at `lineEnd`: what they look like. */
+  let dashes: "name" | "comment" | undefined;
+  let lineEnd = -1;
   for (const scanner = new SqlScanner(text, { isScript: true }); scanner.next(); ) {
+    if (scanner.start > lineEnd) dashes = undefined;
+    if (scanner.kind === "word" && scanner.text.includes("--")) {
+      if (scanner.start > lineEnd) lineEnd = endOfLine(text, scanner.start);
+      dashes =
+        (scanner.text.endsWith("--") && text.charAt(scanner.end) !== ";") || dashes === "comment" ? "comment" : "name";
+    }
     if (text.charAt(scanner.start) !== ";") start ??= scanner.start;
     else if (start !== undefined) {
+      // In `root.a-- not now; DROP DATABASE root.b`, the second statement must not run. The parser rejects the two together.
+      if (dashes !== undefined && skipBlank(text, scanner.end) < lineEnd) {
+        if (dashes === "name" && hasSyntaxError(text.slice(start, scanner.start))) dashes = "comment";
+        if (dashes === "comment") continue;
+      }
       statements.push({ text: trimSql(text.slice(start, scanner.start)), offset: start });
       start = undefined;
+      dashes = undefined;
     }
   }
   return { statements, rest: text.slice(start ?? text.length) };
+}
+
+function endOfLine(text: string, from: number): number {
+  const end = text.indexOf("\n", from);
+  return end < 0 ? text.length : end;
+}
+
+function hasSyntaxError(statement: string): boolean {
+  try {
+    parse(statement, { precision: "ns", zone: "Z" });
+    return false;
+  } catch (error) {
+    if (error instanceof RingtideError) return error.code === "SQL_SYNTAX" || error.code === "PATH_INVALID";
+    throw error;
+  }
 }
 
 const NOTHING: Completion = { keywords: [], path: false };

@@ -4,18 +4,10 @@ import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { loadGrammar } from "./grammar/grammar.ts";
 import { placeOf } from "./grammar/operand.ts";
-import {
-  checkComments,
-  checkJoined,
-  commentNote,
-  endsInTag,
-  hintOn,
-  mayEndInComment,
-  namesWithComments,
-  removes,
-} from "./grammar/readings.ts";
+import { ambiguous, checkNames, hintOn, isUnquotedName, noteOn } from "./grammar/readings.ts";
 import { refusalOf } from "./grammar/refused.ts";
 import { type ScanOptions, scan } from "./grammar/scan.ts";
+import { isCutShort, type StoredReading } from "./grammar/stored-names.ts";
 import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./grammar/tokens.ts";
 import { withoutPasswords, withoutPasswordsIn } from "./passwords.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
@@ -23,8 +15,6 @@ import { withAdviceOnDate } from "./time/typed-times.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
-/** A path counts as existing if the user may access one of this many of its series. */
-const LOOKUP_SERIES = 1000;
 
 /**
  * Parses one statement, optionally followed by a semicolon. Throws a RingtideError (SQL_SYNTAX, SQL_SEMANTIC,
@@ -33,27 +23,33 @@ const LOOKUP_SERIES = 1000;
  * `expected` lists what is allowed at that position.
  */
 export function parse(sql: string, options: ParseOptions): ParsedStatement {
+  return parseWith(parseTyped, sql, options);
+}
+
+/** Parses the text of a stored continuous query or alert. Without `hasWholeNames`, names end as they did up to 0.4.0. */
+export function parseStored(sql: string, options: ParseOptions, hasWholeNames: boolean): ParsedStatement {
+  return parseWith((text, how) => readStored(text, how, hasWholeNames).statement, sql, options);
+}
+
+type Read = (sql: string, options: ParseOptions & ScanOptions) => ParsedStatement;
+
+function parseWith(read: Read, sql: string, options: ParseOptions): ParsedStatement {
   const { syntax = OWN_SYNTAX } = options;
   try {
     if (sql.length > MAX_LENGTH) throw tooLong(sql);
-    const statement = parseAnyReading(sql, options);
+    const statement = read(sql, options);
     // A table scan backquotes every field, and must find the series `level` in clusters of any age.
     const isTableScan = statement.kind === "select" && statement.rowMarker !== undefined;
     return isTableScan && options.quotesKeywords ? parse(sql, { ...options, quotesKeywords: false }) : statement;
   } catch (error) {
     if (!(error instanceof Fault)) throw error;
-    const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(sql, options, syntax) : undefined;
+    const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(read, sql, options, syntax) : undefined;
     if (statement !== undefined) return statement;
     const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
     const mayQuote = options.checksTimes === true && withoutPasswords(sql, syntax) === sql;
     const fault = refusal ?? (mayQuote ? withAdviceOnDate(sql, error) : error);
     throw explain(...withoutPasswordsIn(sql, fault, syntax));
   }
-}
-
-/** Parses the text of a stored continuous query or alert. Without `hasWholeNames`, names end as they did up to 0.4.0. */
-export function parseStored(sql: string, options: ParseOptions, hasWholeNames: boolean): ParsedStatement {
-  return parse(sql, hasWholeNames ? options : { ...options, reading: "short" });
 }
 
 /** True if a valid statement depends on `Syntax.resolvesQuotedNames`, which must then be stored with its text. */
@@ -71,97 +67,67 @@ export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
   }
 }
 
-/** Chooses where ambiguous names end. If no reading is valid, this throws the fault of the one that got further. */
-function parseAnyReading(sql: string, options: ParseOptions & ScanOptions): ParsedStatement {
-  const isAmbiguous = options.reading === undefined && (hasSeparator(sql) || sql.includes("/*"));
-  if (!isAmbiguous) return parseTokens(scan(sql, options).tokens, options);
-  const usual = orFault(() => parseReading(sql, { ...options, reading: "usual" }));
-  if (!(usual instanceof Fault)) return withCommentReading(sql, usual, options) ?? compareWithLong(sql, usual, options);
-  const long = orFault(() => parseReading(sql, { ...options, reading: "long" }));
-  if (!(long instanceof Fault)) return long.statement;
-  const short = orFault(() => parseReading(sql, { ...options, reading: "short" }));
-  if (!(short instanceof Fault)) return short.statement;
-  const commented = orFault(() => parseWithComments(sql, options));
-  if (commented !== undefined && !(commented instanceof Fault)) return commented;
-  const isFurther = long.code !== "SQL_SYNTAX" || long.place.offset > usual.place.offset;
-  throw usual.code === "SQL_SYNTAX" && isFurther ? long : usual;
+function parseTyped(sql: string, options: ParseOptions & ScanOptions): ParsedStatement {
+  const { tokens, joined } = scan(sql, options);
+  if (!hasSeparator(sql) && !sql.includes("/*")) return parseTokens(tokens, options);
+  const statement = orFault(() => parseTokens(tokens, options));
+  if (statement instanceof Fault) throw withHint(statement, joined);
+  checkNames(sql, statement, tokens, joined);
+  const [first] = joined;
+  if (statement.kind === "createAlert" || statement.kind === "createContinuousQuery")
+    requireSameWhenStored(sql, tokens, options, statement.kind === "createAlert" || first !== undefined);
+  if (first === undefined) return statement;
+  return { ...statement, ambiguity: { note: noteOn(sql, joined), hint: hintOn(first) } };
 }
 
-/** The last resort for `DELETE FROM root.a--old rows`. The session still refuses it if `root.a--old` exists. */
-function parseWithComments(sql: string, options: ParseOptions): ParsedStatement | undefined {
-  const { tokens } = scan(sql, { ...options, reading: "short" });
-  const names = removes(tokens) ? namesWithComments(sql, tokens) : undefined;
-  if (names?.[0] === undefined) return undefined;
-  const note = commentNote(names[0].slice(0, names[0].indexOf("--")));
-  const paths = names.filter((name) => name.startsWith("root."));
-  return { ...parseTokens(tokens, options), ambiguity: { note, dashed: { paths } } };
+function withHint(fault: Fault, joined: readonly IToken[]): Fault {
+  const name = joined.findLast(({ startOffset }) => startOffset <= fault.place.offset);
+  if (name === undefined) return fault;
+  return new Fault(fault.code, fault.place, `${fault.message}. ${hintOn(name)}`, fault.expected, fault.broken);
+}
+
+/** Every node parses the stored text, including those of the previous release. */
+function requireSameWhenStored(
+  sql: string,
+  tokens: readonly IToken[],
+  options: ParseOptions & ScanOptions,
+  hasWholeNames: boolean,
+): void {
+  const parsed = orFault(() => readStored(sql, options, hasWholeNames));
+  const stored = parsed instanceof Fault ? scan(sql, { ...options, storedReading: "usual" }).tokens : parsed.tokens;
+  const other = tokens.find(
+    (token, at) => token.startOffset !== stored[at]?.startOffset || token.image !== stored[at]?.image,
+  );
+  if (other !== undefined) throw ambiguous(other);
+  if (parsed instanceof Fault) throw parsed;
 }
 
 interface Parsed {
   readonly statement: ParsedStatement;
   readonly tokens: readonly IToken[];
-  readonly joined: readonly IToken[];
 }
 
-/**
- * Up to 0.4.0, `root.a--word` at the end of a line was a path and a comment. The schema decides between the readings.
- * Statements that remove something have stricter rules: repeating the deletion of `root.a--b` must not delete `root.a`.
- */
-function withCommentReading(sql: string, usual: Parsed, options: ParseOptions): ParsedStatement | undefined {
-  const { statement, tokens, joined } = usual;
-  const [first] = joined;
-  // The text of an alert is parsed again later, without the schema.
-  if (first === undefined || statement.kind === "createAlert") return undefined;
-  if (!joined.every((token) => mayEndInComment(sql, token))) return undefined;
-  const short = orFault(() => parseAnyReading(sql, { ...options, reading: "short" }));
-  if (short instanceof Fault) return undefined;
-  const note = commentNote(first.image.slice(0, first.image.indexOf("--")));
-  if (removes(tokens)) {
-    const chosen = compareWithLong(sql, usual, options);
-    const arePaths = joined.every(({ tokenType, image }) => tokenType === RootPath && !endsInTag(image));
-    if (chosen !== statement || !arePaths) return chosen;
-    const dashed = { paths: joined.map(({ image }) => image), asComment: { ...short, ambiguity: { note } } };
-    return { ...statement, ambiguity: { ...statement.ambiguity, dashed } };
-  }
-  const path = joined.find(({ tokenType }) => tokenType === RootPath)?.image;
-  const lookups = (path === undefined ? [] : [path, `${path}.**`]).flatMap((pattern) => {
-    // The limit is not in the text, where it would turn the dashes of `root.a--` into a comment.
-    const lookup = orFault(() => parseAnyReading(`SHOW TIMESERIES ${pattern}`, { ...options, reading: "usual" }));
-    return lookup instanceof Fault ? [] : [{ ...lookup, limit: LOOKUP_SERIES }];
-  });
-  const ambiguity = statement.kind === "select" ? { note, alternative: statement } : { note };
-  const asComment = { statement: { ...short, ambiguity }, lookups };
-  return { ...statement, ambiguity: { ...statement.ambiguity, asComment } };
-}
-
-function compareWithLong(sql: string, { statement, tokens }: Parsed, options: ParseOptions): ParsedStatement {
-  const end = endOf(tokens.at(-1));
-  const isSelect = statement.kind === "select";
-  if (!isSelect && !removes(tokens) && !sql.includes("--", end)) return statement;
-  const long = orFault(() => parseReading(sql, { ...options, reading: "long" }));
-  if (long instanceof Fault) return statement;
-  // What looked like a comment is the rest of a name, because the statement goes on after it.
-  if (long.tokens.some(({ startOffset }) => startOffset > end)) return long.statement;
-  // Of two valid readings, the one with the longer paths removes less.
-  if (removes(tokens) && pathsIn(long.tokens) !== pathsIn(tokens)) return long.statement;
-  if (!isSelect || long.tokens.length === tokens.length) return statement;
-  return { ...statement, ambiguity: { ...statement.ambiguity, alternative: long.statement } };
-}
-
-function pathsIn(tokens: readonly IToken[]): string {
-  return tokens.flatMap(({ tokenType, image }) => (tokenType === RootPath ? image : [])).join();
-}
-
-function parseReading(sql: string, options: ParseOptions): Parsed {
-  const { tokens, joined } = scan(sql, options);
-  const statement = parseTokens(tokens, options);
-  // Passwords and user names are no paths, and must not appear in a note.
-  if ("password" in statement)
-    return { statement: parseAnyReading(sql, { ...options, reading: "short" }), tokens, joined: [] };
-  const notes = [checkComments(sql, tokens), checkJoined(sql, tokens, joined)];
-  const ambiguity = { note: notes.find((note) => note !== undefined), hint: joined[0] && hintOn(joined[0]) };
-  const isClear = (ambiguity.note ?? ambiguity.hint) === undefined;
-  return { statement: isClear ? statement : { ...statement, ambiguity }, tokens, joined };
+/** Takes the first of the readings `usual`, `long` and `short` in which the text is valid. */
+function readStored(sql: string, options: ParseOptions & ScanOptions, hasWholeNames: boolean): Parsed {
+  const read = (storedReading: StoredReading): Parsed => {
+    const { tokens } = scan(sql, { ...options, storedReading });
+    const statement = parseTokens(tokens, options);
+    const cut = tokens.find(
+      (token) =>
+        token.tokenType === RootPath && isUnquotedName(sql, token) && isCutShort(sql, token.image, endOf(token)),
+    );
+    if (hasWholeNames && cut !== undefined) throw ambiguous(cut);
+    return { statement, tokens };
+  };
+  if (!hasWholeNames) return read("short");
+  const usual = orFault(() => read("usual"));
+  const long = orFault(() => read("long"));
+  if (usual instanceof Fault) return long instanceof Fault ? read("short") : long;
+  // What looked like a comment is the rest of a name if the statement goes on after it.
+  const end = endOf(usual.tokens.at(-1));
+  const goesOn =
+    !(long instanceof Fault) && sql.includes("--", end) && long.tokens.some(({ startOffset }) => startOffset > end);
+  return goesOn ? long : usual;
 }
 
 function orFault<T>(step: () => T): T | Fault {
@@ -178,12 +144,13 @@ function orFault<T>(step: () => T): T | Fault {
  * the parse with the other reading, in which the string ends there: `'C:\'`.
  */
 function parseOtherwise(
+  read: Read,
   sql: string,
   options: ParseOptions,
   { keepsBackslashes, escapesQuotes }: Syntax,
 ): Statement | undefined {
   if (!keepsBackslashes || !escapesQuotes || sql.length > MAX_LENGTH || !/\\['"]/.test(sql)) return undefined;
-  const statement = orFault(() => parseAnyReading(sql, { ...options, endsAtBackslashes: true }));
+  const statement = orFault(() => read(sql, { ...options, endsAtBackslashes: true }));
   return statement instanceof Fault ? undefined : statement;
 }
 

@@ -233,7 +233,7 @@ describe("names", () => {
   });
 
   it("ends a name at comments and &&", () => {
-    expect(tree("SELECT s1-- comment\nFROM root.sg/*c*/WHERE/**/5<s1&&s2>3")["where"]).toMatchObject([
+    expect(tree("SELECT s1 -- comment\nFROM root.sg/*c*/WHERE/**/s1>5&&s2>3")["where"]).toMatchObject([
       "and",
       [">", "s1", { value: 5n }],
       [">", "s2", { value: 3n }],

@@ -75,43 +75,20 @@ it("every printed path selects, copies and deletes only itself", async () => {
   expect(await rows("SELECT count(*) FROM root.odd")).toEqual([printed.map((_, n) => (n % 2 === 0 ? "2" : "1"))]);
 });
 
-it("an ambiguous name is explained, and && is a part of it only if its operands do not exist", async () => {
+it("a name that was meant otherwise is explained", async () => {
   await write("mixed", ["m a=true,b=false,r&&d=7i 1"]);
-  expect(await rows("SELECT a&&b FROM root.mixed.m")).toEqual([["false"]]);
+  expect(await rows("SELECT a && b FROM root.mixed.m -- comment")).toEqual([["false"]]);
   expect(await rows("SELECT r&&d FROM root.mixed.m")).toEqual([["7"]]);
-  expect(await rows("SELECT a FROM root.mixed.m--comment")).toEqual([["true"]]);
-  await expect(rows("SELECT a FROM root.mixed.m--b LIMIT 1")).rejects.toThrow("put an ordinary space before a comment");
-  const notesOf = async (text: string) => (await session.execute(text)).notes.join();
-  expect(await notesOf("DELETE FROM root.*.m--comment")).toContain("was read as one path");
-  expect(await notesOf("SELECT a FROM root.mixed.m--my comment")).toContain("was read as a comment");
+  for (const statement of [
+    "SELECT a&&b FROM root.mixed.m",
+    "SELECT a FROM root.mixed.m--comment",
+    "SELECT a FROM root.mixed.m--my comment",
+    "DELETE FROM root.mixed.m.a--comment\nWHERE time < 5",
+    "DELETE FROM root.mixed.m.a--old rows",
+  ])
+    await expect(rows(statement), statement).rejects.toThrow("put an ordinary space before a comment");
+  expect((await session.execute("DELETE FROM root.*.m--comment")).notes.join()).toContain("was read as one path");
   expect(await rows("SELECT count(a) FROM root.mixed.m")).toEqual([["1"]]);
-});
-
-it("--word at the end of a line is a comment, as in 0.4.0, unless that path exists", async () => {
-  await write("dashes", ["a v=1,w=3,x--y=4 1", "a--b v=2 1"]);
-  expect(await rows("SELECT v--first\n, w--second\nFROM root.dashes.a--device\nLIMIT 1")).toEqual([["1", "3"]]);
-  expect(await rows("SELECT x--y\nFROM root.dashes.a")).toEqual([["4"]]);
-  expect(await rows("SELECT v FROM root.dashes.a--b")).toEqual([["2"]]);
-  expect(await rows("SHOW DEVICES root.*.a--b")).toEqual([["root.dashes.a--b"]]);
-  const { notes } = await session.execute("INSERT INTO root.dashes.a--device\n(time, v) VALUES (2, 1)");
-  expect(notes.join()).toContain("was read as a comment");
-  await session.execute("CREATE DATABASE root.`dashes--empty`");
-  expect(await rows("SHOW DEVICES root.dashes--empty")).toEqual([]);
-  await session.execute("DELETE TIMESERIES root.dashes.a--b");
-  await expect(session.execute("DELETE TIMESERIES root.dashes.a--b")).rejects.toThrow("was read as one path");
-  expect(await rows("SELECT count(v) FROM root.dashes.a")).toEqual([["2"]]);
-});
-
-it.each([
-  "DELETE FROM root.remarks.m.v--comment",
-  "DELETE FROM root.remarks.m.v--comment\nWHERE time < 5",
-  "DELETE FROM root.remarks.m.v--old rows",
-  "DELETE TIMESERIES root.remarks.m.v--comment",
-])("%j has a comment, because no other reading is possible", async (statement) => {
-  await write("remarks", ["m v=1,w=2 1"]);
-  expect(await rows(`EXPLAIN ${statement}`)).toEqual([["1", "1", "1", "true"]]);
-  expect((await session.execute(statement)).notes.join()).toMatch(/was read as a comment.*UNDO/);
-  expect(await rows("SELECT LAST * FROM root.remarks.m")).toHaveLength(1);
 });
 
 it("the deletion of a missing device with dashes leaves the device with the shorter name", async () => {
@@ -121,32 +98,27 @@ it("the deletion of a missing device with dashes leaves the device with the shor
   expect(await rows("SELECT * FROM root.spare.pump")).toEqual([["1", "2"]]);
 });
 
-it("ALTER, grants and TTLs have a comment only if the longer path cannot be meant", async () => {
+it("ALTER, grants and TTLs never reach the path before the dashes", async () => {
   await write("noted", ["m v=1,v--b=2 1"]);
-  await write("noted--b", ["m v=1 1"]);
   await session.execute("CREATE ROLE noted");
-  const notesOf = async (text: string) => (await session.execute(text)).notes.join();
-  for (const statement of [
-    "ALTER TIMESERIES root.noted.m.v--unit\nADD TAGS unit=bar",
-    "SET TTL TO root.noted--long\n90000d",
-    "UNSET TTL TO root.noted--again",
-    "GRANT ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--night shift",
-    "REVOKE ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--left",
-    "EXPLAIN DELETE FROM root.noted.**--everything",
-  ])
-    expect(await notesOf(statement), statement).toContain("was read as a comment");
   const future = "ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--future";
-  expect(await notesOf(`GRANT ${future}`)).toContain("was read as one path");
-  expect(await notesOf(`REVOKE ${future}`)).toBe("");
-  await session.execute("DROP ROLE noted--no longer needed");
+  await session.execute(`GRANT ${future}`);
+  expect((await rows("LIST PRIVILEGES OF ROLE noted")).join()).toContain("root.noted--future");
+  await session.execute(`REVOKE ${future}`);
+  await session.execute("DROP ROLE noted");
   for (const statement of [
     "DELETE FROM root.noted.m.v--b c",
     "DROP DATABASE root.noted--b c",
     "SET TTL TO root.noted--b c\n1000",
+    "GRANT ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--night shift",
   ])
     await expect(session.execute(statement)).rejects.toMatchObject({ code: "SQL_SYNTAX" });
-  await expect(session.execute("DROP DATABASE root.noted--tmp")).rejects.toThrow("root.noted--tmp");
-  await expect(session.execute("DELETE FROM root.noted--tmp")).rejects.toThrow("was read as one path");
+  for (const statement of [
+    "ALTER TIMESERIES root.noted.m.v--unit\nADD TAGS unit=bar",
+    "DROP DATABASE root.noted--tmp",
+    "DELETE FROM root.noted--tmp",
+  ])
+    await expect(session.execute(statement)).rejects.toThrow("--");
   expect(await rows("SELECT * FROM root.noted.m")).toEqual([["1", "2"]]);
 });
 

@@ -20,8 +20,9 @@ const RESTS = new Map([
   ["'", /^(?:[^'\\]|\\.)*'/],
   ['"', /^(?:[^"\\]|\\.)*"/],
 ]);
+/** Dashes that touch a name belong to it, as in `skipInName`. */
 const WORD =
-  /^[\w:@#$\u00a1-\uffff]+(?:--+\w+)*(?:\.(?:"[^"]*"|`[^`]*`|[\w:@#$%&+*\u00a0-\uffff]|\/(?!\*.*\*\/)|-(?!-+\s))*)*|^`[^`]*`/;
+  /^[\w:@#$\u00a1-\uffff]+(?:--[\w-]*)*(?:\.(?:"[^"]*"|`[^`]*`|[\w:@#$%&+*\u00a0-\uffff-]|\/(?!\*.*\*\/))*)*|^`[^`]*`/;
 
 function token(stream: StringStream, state: { open: string }): string | null {
   if (state.open === "" && stream.match(/^(?:\/\*|['"])/)) state.open = stream.current();

@@ -1,4 +1,4 @@
-import type { DroppedOwner, NameReading, PolicyChange, Precision } from "@ringtide/common";
+import type { DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
 import type { TypeName } from "../catalogue/data-types.ts";
 import type { Comparison, FunctionName } from "../catalogue/functions.ts";
 import type { Syntax } from "../syntax.ts";
@@ -584,8 +584,6 @@ export interface ParseOptions {
   readonly syntax?: Syntax;
   /** A keyword in backquotes is a different name from the bare keyword, as in clusters formed by Ringtide 0.2. */
   readonly quotesKeywords?: boolean;
-  /** By default, the first of the readings `usual`, `long` and `short` in which the statement is valid. */
-  readonly reading?: NameReading;
   /** Refuses times that were probably mistyped. It is not set for stored statements, which must keep their meaning. */
   readonly checksTimes?: boolean;
   /** Refuses a local time that is skipped or occurs twice. With `checksTimes`, the parser sets it for INSERT and DELETE. */
@@ -600,23 +598,14 @@ export type ParsedStatement = Statement & {
   readonly doubtfulTime?: string;
 };
 
-/** Set if the end or the meaning of a name in the statement depends on the reading. */
+/** Set if a name in the statement may have been meant otherwise. */
 interface Ambiguity {
   /** Set if the statement was parsed without `resolvesQuotedNames`, because of the series that exist. */
   readonly hasBackquotedTexts?: true;
   /** Tells the user about a guess that may be wrong. */
   readonly note?: string | undefined;
-  /** Says why a path may not exist. It is set exactly if the statement differs from its `short` reading. */
+  /** Says why a path may not exist. It is set exactly if a name contains what is a comment, an operator or a space elsewhere. */
   readonly hint?: string | undefined;
-  /** The `long` reading of a SELECT, such as the series `a&&b`. It applies if `a` or `b` does not exist. */
-  readonly alternative?: Statement;
-  /** Set if lines end like `root.a--word`. It applies unless one of the `lookups` finds that path. */
-  readonly asComment?: { readonly statement: ParsedStatement; readonly lookups: readonly Statement[] };
-  /**
-   * Set if a statement that removes or grants something has `--word` right after a name. Without `asComment`, the statement
-   * itself reads it as a comment, because no other reading is valid.
-   */
-  readonly dashed?: { readonly paths: readonly string[]; readonly asComment?: ParsedStatement };
 }
 
 export interface Completion {

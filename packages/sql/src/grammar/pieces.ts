@@ -16,7 +16,7 @@ export function piecesOf(text: string, escapes: boolean, limit = Number.POSITIVE
   const pieces: Piece[] = [];
   /** The end of the last piece, if that is a word. Symbols other than the semicolon are parts of words here. */
   let wordEnd = -1;
-  for (const scanner = new SqlScanner(text, { escapes, reading: "usual" }); scanner.next(); ) {
+  for (const scanner = new SqlScanner(text, { escapes }); scanner.next(); ) {
     const isWord = scanner.kind === "word" || (scanner.kind === "symbol" && scanner.text !== ";");
     const begun = isWord && scanner.start === wordEnd ? pieces.pop() : undefined;
     if (pieces.length >= limit) break;

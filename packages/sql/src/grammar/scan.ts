@@ -1,8 +1,9 @@
-import { isNode, type NameReading, skipBlank, skipInName } from "@ringtide/common";
+import { isNode, skipBlank, skipInName } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParseOptions } from "../ast/ast.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
 import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
+import { type StoredReading, skipInStoredName } from "./stored-names.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import { markTimes } from "./time-tokens.ts";
 import {
@@ -34,12 +35,15 @@ const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
 const BYTES = /[Xx]'[^']*'/y;
 
 export interface ScanOptions
-  extends Pick<ParseOptions, "syntax" | "quotesKeywords" | "reading">,
-    Pick<TextSyntax, "endsAtBackslashes"> {}
+  extends Pick<ParseOptions, "syntax" | "quotesKeywords">,
+    Pick<TextSyntax, "endsAtBackslashes"> {
+  /** Set for a stored statement. */
+  readonly storedReading?: StoredReading;
+}
 
 interface Scanned {
   readonly tokens: IToken[];
-  /** The names that would end earlier in the `short` reading. */
+  /** The names that contain what is a comment, an operator or a space elsewhere. */
   readonly joined: readonly IToken[];
 }
 
@@ -71,10 +75,10 @@ class Scanner {
   readonly #resolvesQuotedNames: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
-  readonly #reading: NameReading;
+  readonly #reading: StoredReading | undefined;
   readonly #tokens: IToken[] = [];
   readonly #joined: IToken[] = [];
-  /** The start of the last name that would end earlier in the `short` reading. */
+  /** The start of the last name that belongs in `#joined`. */
   #joinedAt = -1;
   /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
@@ -90,13 +94,10 @@ class Scanner {
   /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
   #target: "path" | "list" | undefined;
 
-  constructor(
-    text: string,
-    { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes, reading = "usual" }: ScanOptions,
-  ) {
+  constructor(text: string, { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes, storedReading }: ScanOptions) {
     const { paths, expressions } = patternsFor(syntax);
     this.#text = text;
-    this.#reading = reading;
+    this.#reading = storedReading;
     this.#texts = endsAtBackslashes === undefined ? syntax : { ...syntax, endsAtBackslashes };
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
@@ -153,8 +154,10 @@ class Scanner {
     const text = this.#text;
     const path = matchAt(first, text, at);
     if (path === undefined || rest === undefined) return path;
+    if (this.#reading === undefined && isKeywordBeforeSpace(text, path, at)) return path;
     for (let end = at + path.length; ; ) {
-      const next = skipInName(text, at, end, this.#reading);
+      const reading = this.#reading;
+      const next = reading === undefined ? skipInName(text, at, end) : skipInStoredName(text, at, end, reading);
       if (next === end) return text.slice(at, end);
       this.#joinedAt = at;
       end = next + (matchAt(rest, text, next)?.length ?? 0);
@@ -254,6 +257,14 @@ class Scanner {
     // These escapes mean the same in a string as in a name.
     return tokenOf(this.#namesKeepQuotes ? image : withShownChars(image), DoubleQuoted, at, end - at);
   }
+}
+
+const SPACE_BEFORE_WORD = /[^\S\0-\x7f]+(?=[^\s,;).-])/y;
+
+/** `skipInName` knows only the keywords of clauses. Pasted text may have a space beyond ASCII after any other too. */
+function isKeywordBeforeSpace(text: string, word: string, at: number): boolean {
+  if (matchAt(SPACE_BEFORE_WORD, text, at + word.length) === undefined) return false;
+  return keywordOf(word) !== undefined || ALERT_KEYWORDS.has(word.toUpperCase());
 }
 
 function withDoubledQuotes(quoted: string): string {

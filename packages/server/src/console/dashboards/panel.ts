@@ -115,13 +115,10 @@ function adapted(
   range: TimeRange | undefined,
   isCurrent: boolean,
 ): ParsedSelect {
-  let select = forKind(statement, kind);
-  if (range !== undefined && !select.last) select = withRange(select, range);
-  else if (range !== undefined && !isCurrent) select = withRange(select, { from: MIN_TIME, to: range.to });
-  const { ambiguity } = statement;
-  if (ambiguity?.alternative?.kind !== "select") return select;
-  const alternative = adapted(ambiguity.alternative, kind, range, isCurrent);
-  return { ...select, ambiguity: { ...ambiguity, alternative } };
+  const select = forKind(statement, kind);
+  if (range === undefined) return select;
+  if (!select.last) return withRange(select, range);
+  return isCurrent ? select : withRange(select, { from: MIN_TIME, to: range.to });
 }
 
 async function unitsOf(
