@@ -51,6 +51,7 @@ it.each(["0", "0d", "-1d", "1.5", "1.5d", "5us", "7 d", "7 days", "7days", "'7d'
   (text) => {
     for (const start of STATEMENTS)
       expect(errorOf(() => parse(start + text, MS)).message).toMatch(/such as (?:7d|10m)/);
-    if (text !== "0") expect(defaultTtlOf(text)).toContain("such as 7d");
+    // A configuration value may have quotes.
+    if (text !== "0" && text !== "'7d'") expect(defaultTtlOf(text)).toContain("such as 7d");
   },
 );

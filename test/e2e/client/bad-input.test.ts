@@ -163,7 +163,7 @@ describe("bad input to a running cluster", () => {
   it.each<Endpoint>(["client", "data"])("more connections than allowed on the %s port", async (endpoint) => {
     const address = target.address(3, endpoint);
     const ask = () =>
-      withConnection(dial(address, SERVICES[endpoint], target.metadata(1)), (connection) =>
+      withConnection(dial(address, SERVICES[endpoint], target.metadata(1, 3)), (connection) =>
         collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
       );
     const leave = await occupy(address.port, MAX_CONNECTIONS);

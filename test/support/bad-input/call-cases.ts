@@ -74,7 +74,7 @@ function asPeer<T>(
   work: (connection: Connection) => Promise<T>,
   metadata = {},
 ): Promise<T> {
-  const all = { ...target.metadata(1), ...metadata };
+  const all = { ...target.metadata(1, 2), ...metadata };
   return withConnection(dial(target.address(2, endpoint), SERVICES[endpoint], all), work);
 }
 
@@ -192,7 +192,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
       send: async (target) => {
         const leader = (await target.status()).groups[0]?.leader ?? 0;
         const address = target.address(leader, "meta");
-        await withConnection(dial(address, META, target.metadata((leader % 3) + 1)), async (connection) => {
+        await withConnection(dial(address, META, target.metadata((leader % 3) + 1, leader)), async (connection) => {
           const request = encodeMessage(ForwardRequest, { id: 1, group: 0, kind: PLAN, payload });
           const answer = await exchange(connection, "Forward", request);
           const { errorCode, errorMessage } = decodeMessage(ForwardResponse, answer, "answer");

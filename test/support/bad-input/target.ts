@@ -68,12 +68,13 @@ export class Target {
     }
   }
 
-  /** The metadata that node `number` sends with each internal call. */
-  metadata(number: number): Record<string, string> {
+  /** The metadata that node `number` sends with each internal call to node `receiver`. */
+  metadata(number: number, receiver: number): Record<string, string> {
     return {
       "ringtide-cluster": this.clusterUuid,
       "ringtide-node": String(number),
       "ringtide-uuid": this.nodeUuids[number - 1] ?? "",
+      "ringtide-receiver": this.nodeUuids[receiver - 1] ?? "",
     };
   }
 

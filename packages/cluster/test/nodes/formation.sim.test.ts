@@ -35,7 +35,12 @@ function leadersAt(node: ClusterNode): number[] {
  */
 async function sendVotes(nodes: VirtualNodes, net: Net, node: ClusterNode, uuid: string): Promise<string> {
   const { record, self } = node.cluster;
-  const metadata = { "ringtide-cluster": record.clusterUuid, "ringtide-node": "3", "ringtide-uuid": uuid };
+  const metadata = {
+    "ringtide-cluster": record.clusterUuid,
+    "ringtide-node": "3",
+    "ringtide-uuid": uuid,
+    "ringtide-receiver": record.members[self - 1]?.uuid ?? "",
+  };
   const address = addressesOf(self);
   const connection = net.connect(
     { host: address.host, port: address.metaPort + 1 },
@@ -192,9 +197,10 @@ it("refuses to start when its log is lost: it could vote twice or forget entries
     for (const id of IDS) await nodes.stop(id);
     nodes.files(1).remove("log");
     expect(await codeOf(nodes.start(1))).toBe("DISK_CORRUPT");
-    // The log of the node has everything that was in the key-value store.
+    // The log of the node has everything that was in the key-value store, but only a majority can confirm it.
     nodes.files(2).remove("kv");
-    await nodes.start(2);
+    await Promise.all([nodes.start(2), nodes.start(3)]);
+    await nodes.stop(3);
     nodes.files(3).remove("identity.json");
     expect(await codeOf(nodes.start(3))).toBe("DATA_DIR_FOREIGN");
   }));

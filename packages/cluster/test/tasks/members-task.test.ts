@@ -5,7 +5,6 @@ import { systemClock } from "@ringtide/common/node";
 import type { SlotRun } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import { expect, it } from "vitest";
-import type { ClusterVersion } from "../../src/base/version.ts";
 import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
 import { MetaState } from "../../src/meta/state.ts";
 import { MembersTask } from "../../src/tasks/members-task.ts";
@@ -21,8 +20,8 @@ const FORMATION: FormationRecord = {
   precision: "ms",
 };
 
-/** A meta group of that version, and the leader of the only data group, which is to split into two. */
-function make(version: ClusterVersion) {
+/** A meta group, and the leader of the only data group, which is to split into two. */
+function make() {
   const state = new MetaState(FORMATION, undefined);
   const apply = (command: MetaCommand) => {
     const payload = encodeMetaCommand(undefined, command);
@@ -35,7 +34,6 @@ function make(version: ClusterVersion) {
       payload,
     });
   };
-  apply({ kind: "setClusterVersion", version });
   apply({ kind: "splitGroups", parts: 2 });
   const configuration = { voters: [1], votersOutgoing: [], learners: [] };
   const status = { leaderReady: true, transferTo: 0, configuration, configurationIndex: 1, commit: 1 };
@@ -56,8 +54,8 @@ function make(version: ClusterVersion) {
   return { state, apply, tell };
 }
 
-it.each([2, 3] as const)("reports only a new split to the meta group (version %i)", (version) => {
-  const { state, tell } = make(version);
+it("reports only a new split to the meta group", () => {
+  const { state, tell } = make();
   expect(tell(0)).toEqual([]);
   expect(tell(20, [0, 50])).toHaveLength(1);
   expect(state.epochOf(GROUP)).toBe(20);
@@ -68,7 +66,7 @@ it.each([2, 3] as const)("reports only a new split to the meta group (version %i
 });
 
 it("accepts the epoch of a group that split twice for one planned split, but no other slots", () => {
-  const { state, apply, tell } = make(3);
+  const { state, apply, tell } = make();
   tell(20, [0, 50]);
   tell(30, [0, 50]);
   expect(state.epochOf(GROUP)).toBe(30);
@@ -82,16 +80,8 @@ it("accepts the epoch of a group that split twice for one planned split, but no 
   expect(state.table.slotsOf(GROUP)).toBe(25);
 });
 
-it("does not mistake a repeated split for the next one, while older nodes are members", () => {
-  const { state, apply, tell } = make(2);
-  tell(20, [0, 50]);
-  apply({ kind: "splitGroups", parts: 2 });
-  expect(tell(30, [0, 50])).toEqual([]);
-  expect(state.partsOf(GROUP)).toHaveLength(2);
-});
-
 it("warns once a minute while the meta group refuses a report", async () => {
-  const { state } = make(3);
+  const { state } = make();
   const configuration = { voters: [1], votersOutgoing: [], learners: [] };
   const status = { leaderReady: true, transferTo: 0, configuration, configurationIndex: 1, commit: 1 };
   const [warnedAt, reportedAt]: [number[], number[]] = [[], []];
