@@ -32,7 +32,7 @@ const SIMULATOR = "packages/testkit/test/simulator.long.test.ts";
 const MODES = find(["packages/testkit/test/simulator-*.long.test.ts"]);
 const HALF_OF_MODES = Math.ceil(MODES.length / 2);
 const FAILPOINTS = "test/robustness/failpoints.test.ts";
-const ROLLING_UPGRADES = inFolder("upgrade/rolling");
+const ROLLING_UPGRADE = "test/upgrade/rolling/rolling-upgrade.test.ts";
 const CONSOLE_AND_TABLES = inFolder("e2e/{console,tables}");
 const QUERY_FAULTS = inFolder("faults/queries");
 const BASIC = find(
@@ -48,8 +48,8 @@ export const PARTS: readonly Part[] = [
   simulatorPart("simulator-modes-1", 21, MODES.slice(0, HALF_OF_MODES)),
   simulatorPart("simulator-modes-2", 21, MODES.slice(HALF_OF_MODES)),
   { name: "long", budgetMinutes: 18, files: find([inPackages("long")], [SIMULATOR, ...MODES]) },
-  { name: "upgrade", budgetMinutes: 20, files: find([inFolder("upgrade")], [ROLLING_UPGRADES]) },
-  { name: "rolling-upgrades", budgetMinutes: 20, workers: 1, files: find([ROLLING_UPGRADES]) },
+  { name: "upgrade", budgetMinutes: 20, files: find([inFolder("upgrade")], [ROLLING_UPGRADE]) },
+  { name: "rolling-upgrade", budgetMinutes: 6, workers: 1, files: [ROLLING_UPGRADE] },
   { name: "e2e", budgetMinutes: 24, files: find([inFolder("e2e"), inPackages("e2e")], [CONSOLE_AND_TABLES]) },
   { name: "console-and-tables", budgetMinutes: 15, files: find([CONSOLE_AND_TABLES]) },
   { name: "faults", budgetMinutes: 25, files: find([inFolder("faults")], [QUERY_FAULTS]) },

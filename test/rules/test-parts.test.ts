@@ -1,10 +1,10 @@
-import { globSync, readdirSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { ROOT } from "../../scripts/named-programs.ts";
 import { PARTS, type Part } from "../../scripts/test-full/parts.ts";
 import { describePart, type PartResult, remainingParts } from "../../scripts/test-full/results.ts";
 import { NOT_IN_CI } from "../support/run/not-in-ci.ts";
-import { releaseOf } from "../upgrade/support/releases.ts";
+import { isBefore, PREVIOUS, releaseOf } from "../upgrade/support/releases.ts";
 
 const find = (patterns: readonly string[]): string[] => globSync(patterns, { cwd: ROOT }).sort();
 
@@ -50,11 +50,22 @@ describe("CI", () => {
     expect(excluded.filter((path) => /model|simulator/.test(path))).toEqual([]);
   });
 
-  it("runs the rolling upgrades from the oldest and the two newest releases", () => {
-    const commits = readdirSync(`${ROOT}/test/upgrade/versions`).sort(
-      (a, b) => releaseOf(a).clusterVersion - releaseOf(b).clusterVersion,
-    );
-    const included = commits.filter((commit) => !excluded.includes(`test/upgrade/rolling/${commit}.test.ts`));
-    expect(included).toEqual([commits[0], ...commits.slice(-2)]);
+  it("runs the rolling upgrade, and the tests that open the stored data of every release", () => {
+    const names = ["rolling/rolling-upgrade", "directories", "log-replay", "meta-log-replay", "backups", "pipelines"];
+    const files = names.map((name) => `test/upgrade/${name}.test.ts`);
+    expect(find(files).filter((path) => !excluded.includes(path))).toEqual(files.toSorted());
+  });
+});
+
+describe("test/upgrade", () => {
+  it("upgrades from the newest release", () => {
+    const releases = readdirSync(`${ROOT}/test/upgrade/versions`).map(releaseOf);
+    expect(releases.filter(({ number }) => isBefore(PREVIOUS, number))).toEqual([]);
+  });
+
+  it("runs every file of cases/ in the rolling upgrade", () => {
+    const index = readFileSync(`${ROOT}/test/upgrade/cases/index.ts`, "utf8");
+    const cases = readdirSync(`${ROOT}/test/upgrade/cases`).filter((file) => file !== "index.ts");
+    expect(cases.filter((file) => !index.includes(`"./${file}"`))).toEqual([]);
   });
 });

@@ -3,13 +3,14 @@ import { expect, it, onTestFinished } from "vitest";
 import { caughtUp } from "../support/cluster.ts";
 import { Link } from "../support/link.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 
 it.each([
   // Without retries, the write succeeds only if the library accepts a released node's response to its ping.
   ["today", "released", { retryTimeoutMs: 0 }],
   ["released", "today", { requestTimeoutMs: 2000 }],
-] as const)("the library (%s) leaves a silent node (%s), with version 24583581", async (library, version, options) => {
-  const { programs, nodes } = await releasedNodes("24583581");
+] as const)("the library (%s) leaves a silent node (%s)", async (library, version, options) => {
+  const { programs, nodes } = await releasedNodes(PREVIOUS.commit);
   await Promise.all(nodes.map((node) => node.startAs(version)));
   const addresses = nodes.map(({ rpc }) => rpc);
   await caughtUp(addresses);

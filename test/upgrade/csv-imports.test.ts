@@ -1,4 +1,4 @@
-/** A script that calls import-csv must get the exit code and the data that it got from 0.5.0. */
+/** A script that calls import-csv must get the exit code and the data that it got from the previous release. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,6 +10,7 @@ import { endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { readCompressed } from "./support/archive.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 interface Case {
@@ -20,7 +21,6 @@ interface Case {
   readonly exitCode: number;
 }
 
-const RELEASE = "f7d665ff";
 const FAILED = "Time,v,w\n2026-03-13,1.5,1.#QNAN\n2026-03-14,2.5,-1.#IND00\n";
 const CASES: Readonly<Record<string, Case>> = {
   "a mark for a numeric series, and a column of marks": {
@@ -60,8 +60,11 @@ let session: Session;
 let released: ReleasedPrograms;
 
 beforeAll(async () => {
-  released = new ReleasedPrograms(RELEASE);
-  writeFileSync(`${released.directory}/import-csv.js`, readCompressed(`${VERSIONS}/${RELEASE}/import-csv.js.br`));
+  released = new ReleasedPrograms(PREVIOUS.commit);
+  writeFileSync(
+    `${released.directory}/import-csv.js`,
+    readCompressed(`${VERSIONS}/${PREVIOUS.commit}/import-csv.js.br`),
+  );
   cluster = await startTestCluster({ nodes: 1 });
   session = await connect({ addresses: cluster.nodes.map(({ rpc }) => rpc) });
 });
@@ -83,7 +86,7 @@ async function contentsOf(device: string): Promise<{ readonly columns: object; r
 }
 
 it.each(Object.entries(CASES).map(([name, one], number) => ({ name, number, ...one })))(
-  "imports $name as 0.5.0 does",
+  `imports $name as ${PREVIOUS.number} does`,
   async ({ number, file, flags = [], series = [], exitCode }) => {
     const [before, now] = [`root.csv.released${number}`, `root.csv.current${number}`];
     const path = `${released.directory}/${number}.csv`;

@@ -2,16 +2,12 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { destroyCluster, type LocalClusterState, startCluster, stopCluster } from "@ringtide/cli";
 import { HANG_LIMIT_MS, isFull } from "@ringtide/testkit/testing";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { Load } from "../robustness/support/load.ts";
-import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { describe, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
-import { rowsAt } from "../robustness/support/verify.ts";
 import { caughtUp, rpcAddresses } from "../support/cluster.ts";
-import { disksOf, move, nodetoolAt, placesOf } from "../support/disks.ts";
+import { move, placesOf } from "../support/disks.ts";
 import { portsFor } from "../support/ports.ts";
 import { sameAgain } from "./support/answers.ts";
-import { releasedNodes } from "./support/released-nodes.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
 const AS_IT_WAS_MADE = { nodes: undefined, replicas: undefined, basePort: undefined, flags: {} };
@@ -60,50 +56,4 @@ describe.concurrent("the data directory", () => {
     context.expect(filesIn("disk2")).not.toEqual([]);
     await compare(await start());
   });
-});
-
-it("a node takes a second disk during a rolling upgrade, and moves replicas only after the last upgrade", async () => {
-  const { nodes } = await releasedNodes("7e4ced9c");
-  const [first, second, third] = nodes as [NodeProcess, NodeProcess, NodeProcess];
-  const addresses = nodes.map(({ rpc }) => rpc);
-  const at = { number: 1, rpc: first.rpc };
-  const added = ({ dataDirectory }: NodeProcess) => `${dataDirectory}2`;
-  await Promise.all(nodes.map((node) => node.startAs("released")));
-  const load = await Load.start({ addresses, writers: 3, paceMs: 50 });
-  onTestFinished(() => load.stop());
-  const restart = async (node: NodeProcess, version: "released" | "today") => {
-    await node.stop();
-    await node.startAs(version, version === "today" ? ["--data_dirs", `${node.dataDirectory},${added(node)}`] : []);
-    await caughtUp(addresses);
-    await load.goesOn("a restart");
-  };
-
-  await restart(first, "today");
-  await expect
-    .poll(async () => (await nodetoolAt(at, "disks")).out)
-    .toMatch(/data2 .*node 2 runs an earlier release.*node 3 runs an earlier release/s);
-  expect(await nodetoolAt(at, "move-disk", "data(1,0)", "1", added(first))).toMatchObject({
-    code: 1,
-    err: expect.stringMatching(/^UNSUPPORTED: replicas can move between disks once all nodes have version/),
-  });
-  for (const words of [["disks"], ["move-disk", "data(1,0)", "2", added(second)]])
-    expect(await nodetoolAt({ rpc: second.rpc }, ...words)).toMatchObject({
-      code: 1,
-      err: expect.stringMatching(/^UNSUPPORTED: the node at .* runs an earlier release/),
-    });
-
-  // No replica is on the second disk yet, so the node can still go back.
-  expect((await disksOf(at)).disks.map(({ replicas }) => replicas.length)).toEqual([3, 0]);
-  await restart(first, "released");
-  for (const node of [first, second, third]) await restart(node, "today");
-  await move(at, "data(1,0)", added(first));
-  await load.goesOn("the move");
-  await load.stop();
-  await caughtUp(addresses);
-  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
-  onTestFinished(() => session.close());
-  for (const writer of load.writers) {
-    const { rows } = await rowsAt(session, writer, 1, writer.lastTime + 1, "weak");
-    expect(Array.from(writer.acknowledgedTimes(1, writer.lastTime + 1)).filter((time) => !rows.get(time))).toEqual([]);
-  }
 });

@@ -1,7 +1,6 @@
 import { appendFileSync, cpSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
-import { FEATURES } from "@ringtide/common";
-import { isFull } from "@ringtide/testkit/testing";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, onTestFinished } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { CountingQuery } from "../support/counting-query.ts";
@@ -10,12 +9,13 @@ import { MixedCluster } from "./rolling/mixed-cluster.ts";
 import { answerOf } from "./support/answers.ts";
 import { comparedFrom, readAsUser } from "./support/asking.ts";
 import { linesAreWritten } from "./support/line-protocol.ts";
-import { nodesOfRelease, releasedNodes } from "./support/released-nodes.ts";
+import { hasSwitchedTo, nodesOfRelease, releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { at, createUntagged, tagsAreFound, tagsWork } from "./support/tags.ts";
 import { setTemplate, templateWorks } from "./support/templates.ts";
 import { widenUnderWriters } from "./support/widening.ts";
 
-const holdAt = (release: string): string[] => ["--hold_upgrade_at", release];
+const HOLD = ["--hold_upgrade_at", PREVIOUS.number];
 const QUERIES = [
   "SELECT * FROM root.week.*",
   "SELECT count(*) FROM root.week.*",
@@ -51,73 +51,62 @@ async function upgradeFindings({ rpc }: NodeProcess): Promise<string[]> {
   return names.filter((name) => name.includes("upgrade"));
 }
 
-function useNewFeature({ rpc }: NodeProcess): Promise<unknown> {
-  return operate(parseAddress(rpc), { do: "setLeaderSites", sites: [] });
+function isFinished(nodes: readonly NodeProcess[]): boolean {
+  return hasSwitchedTo(NEWEST_CLUSTER_VERSION, nodes);
 }
 
-it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
-  "a held upgrade returns to version %s under load, with equal answers",
-  async (commit) => {
-    const cluster = new MixedCluster(commit);
-    const hold = holdAt(cluster.release.number);
-    onTestFinished(() => cluster.end());
-    const [first, second, third] = await cluster.start();
-    // One node suffices to hold the upgrade, also if it does not lead.
-    for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? hold : []);
-    await work(first);
-    await linesAreWritten(first, cluster);
-    if (cluster.release.clusterVersion >= FEATURES.widening) {
-      await widenUnderWriters(cluster, first.rpc, "root.week.widened");
-      const widenFloats = run(first, "ALTER TIMESERIES root.week.widened.*.f SET DATA TYPE DOUBLE");
-      await expect(widenFloats).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    }
-    await createUntagged(first.rpc);
-    await tagsWork(cluster.addresses);
-    await setTemplate(third.rpc);
-    expect(await readAsUser("held", first, second)).toBe("");
-    const counting = await CountingQuery.create(cluster.addresses);
-    await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
-    if (cluster.release.clusterVersion < FEATURES.leaderSites)
-      await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    const answers = await answersAt(first);
+it(`a held upgrade returns to ${PREVIOUS.number} under load, with equal answers`, async () => {
+  const cluster = new MixedCluster();
+  onTestFinished(() => cluster.end());
+  const [first, second, third] = await cluster.start();
+  // One node suffices to hold the upgrade, also if it does not lead.
+  for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? HOLD : []);
+  await work(first);
+  await linesAreWritten(first, cluster);
+  await widenUnderWriters(cluster, first.rpc, "root.week.widened");
+  await createUntagged(first.rpc);
+  await tagsWork(cluster.addresses);
+  await setTemplate(third.rpc);
+  expect(await readAsUser("held", first, second)).toBe("");
+  const counting = await CountingQuery.create(cluster.addresses);
+  await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
+  expect(isFinished(cluster.nodes)).toBe(false);
+  const answers = await answersAt(first);
 
-    for (const node of [second, first, third]) {
-      await cluster.replace(node, "released");
-      expect(await answersAt(node)).toEqual(answers);
-    }
-    await expect.poll(() => comparedFrom(first)).toBe("agrees");
-    await tagsAreFound(cluster.addresses);
-    await templateWorks("back", cluster.addresses);
-    await counting.catchesUp();
-    await counting.drop();
-    await cluster.stopLoads();
-    expect(cluster.failures).toEqual([]);
-    for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
-  },
-);
+  for (const node of [second, first, third]) {
+    await cluster.replace(node, "released");
+    expect(await answersAt(node)).toEqual(answers);
+  }
+  await expect.poll(() => comparedFrom(first)).toBe("agrees");
+  await tagsAreFound(cluster.addresses);
+  await templateWorks("back", cluster.addresses);
+  await counting.catchesUp();
+  await counting.drop();
+  await cluster.stopLoads();
+  expect(cluster.failures).toEqual([]);
+  for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
+});
 
-it("the only node that holds an upgrade of version 24583581 cannot be removed", async () => {
-  const { nodes } = await releasedNodes("24583581");
+it("the only node that holds an upgrade cannot be removed", async () => {
+  const { nodes } = await releasedNodes(PREVIOUS.commit);
   const [first, holder] = nodes as [NodeProcess, NodeProcess];
   const flags = ["--default_replica_num", "1"];
   await Promise.all(nodes.map((node) => node.startAs("released", flags)));
   await Promise.all(nodes.map((node) => node.stop()));
-  await Promise.all(
-    nodes.map((node) => node.startAs("today", node === holder ? [...flags, ...holdAt("0.4.0")] : flags)),
-  );
+  await Promise.all(nodes.map((node) => node.startAs("today", node === holder ? [...flags, ...HOLD] : flags)));
   await expect.poll(() => upgradeFindings(first)).toEqual(["note: upgrade-held"]);
 
   const remove = (node: number) => operate(parseAddress(first.rpc), { do: "remove", node });
   await expect(remove(2)).rejects.toThrow("removing node 2 would finish the upgrade");
   expect(await remove(3)).toMatchObject({ changed: true });
-  await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+  expect(isFinished(nodes)).toBe(false);
 });
 
-it("a single node returns to version 24583581 after a crash, and later finishes its upgrade without a restart", async () => {
-  const { programs, home } = await releasedNodes("24583581");
+it(`a single node returns to ${PREVIOUS.number} after a crash, and later finishes its upgrade without a restart`, async () => {
+  const { programs, home } = await releasedNodes(PREVIOUS.commit);
   const conf = `${home}/conf`;
   const restoreConf = () => cpSync(programs.conf, conf, { recursive: true });
-  const hold = () => appendFileSync(`${conf}/ringtide-cluster.properties`, "hold_upgrade_at = 0.4.0\r\n");
+  const hold = () => appendFileSync(`${conf}/ringtide-cluster.properties`, `hold_upgrade_at = ${PREVIOUS.number}\r\n`);
   const [node] = nodesOfRelease(programs, home, await portsFor(1), conf) as [NodeProcess];
   onTestFinished(() => node.kill());
   const restart = async (version: "released" | "today") => {
@@ -129,7 +118,7 @@ it("a single node returns to version 24583581 after a crash, and later finishes 
   await restart("released");
   await restart("today");
   await work(node);
-  await expect(useNewFeature(node)).rejects.toThrow("node 1 holds the upgrade with hold_upgrade_at");
+  await expect.poll(() => upgradeFindings(node)).toEqual(["note: upgrade-held"]);
   const answers = await answersAt(node);
   await restart("released");
   expect(await answersAt(node)).toEqual(answers);
@@ -137,8 +126,8 @@ it("a single node returns to version 24583581 after a crash, and later finishes 
   await restart("today");
   restoreConf();
   await run(node, "LOAD CONFIGURATION");
-  await expect.poll(() => useNewFeature(node)).toMatchObject({ sites: [] });
-  expect(await upgradeFindings(node)).toEqual([]);
+  await expect.poll(() => isFinished([node])).toBe(true);
+  await expect.poll(() => upgradeFindings(node)).toEqual([]);
   expect(await answersAt(node)).toEqual(answers);
 
   hold();

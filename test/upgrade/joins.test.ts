@@ -1,16 +1,16 @@
 import { expect, it } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { releasedNodes, SEEDS } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { at } from "./support/tags.ts";
 
-const FLAGS = { released: [], today: ["--hold_upgrade_at", "0.4.0"] };
+const FLAGS = { released: [], today: ["--hold_upgrade_at", PREVIOUS.number] };
 
-// Only today's response to a join request has the members' generations.
 it.each([
   ["today", "released"],
   ["released", "today"],
 ] as const)("a node (%s) joins members of the other version (%s)", async (ofJoining, ofMembers) => {
-  const { nodes } = await releasedNodes("24583581", SEEDS + 1);
+  const { nodes } = await releasedNodes(PREVIOUS.commit, SEEDS + 1);
   const [first, joining] = [nodes[0], nodes[SEEDS]] as [NodeProcess, NodeProcess];
   await Promise.all(nodes.slice(0, SEEDS).map((node) => node.startAs(ofMembers, FLAGS[ofMembers])));
   await at(first.rpc, (session) => session.execute("INSERT INTO root.plant.pump(time, v) VALUES (1, 1.5)"));

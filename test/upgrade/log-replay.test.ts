@@ -1,4 +1,5 @@
 import { globSync, readdirSync } from "node:fs";
+import * as today from "@ringtide/client";
 import { META_GROUP } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import { EntryKind } from "@ringtide/raft";
@@ -64,7 +65,7 @@ it.each(readdirSync(VERSIONS))(`the log of version %s replays every kind of inse
   expect(await insertsInLog(node)).toEqual(kinds.map(({ name }) => name));
 
   await node.startAs("today", SINGLE_NODE);
-  const reader = await RowSender.connect(node, client);
+  const reader = await RowSender.connect(node, today);
   onTestFinished(() => reader.session.close());
   expect(await allRows(reader)).toEqual(written);
   await reader.session.execute("FLUSH");

@@ -31,6 +31,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
     if (installed === undefined) checkOut(commit, checkout);
     mkdirSync(`${target}/programs`, { recursive: true });
     for (const part of ["conf", "proto"]) cpSync(`${checkout}/${part}`, `${target}/${part}`, { recursive: true });
+    for (const script of ["lib.sh", "stop-node.sh"]) cpSync(`${checkout}/sbin/${script}`, `${target}/sbin/${script}`);
     writeCompressed(`${target}/node.js.br`, Buffer.from(await bundleNode(checkout)));
     writeCompressed(`${target}/client.js.br`, Buffer.from(await bundleClient(checkout)));
     writeCompressed(`${target}/import-csv.js.br`, Buffer.from(await bundleImportCsv(checkout)));

@@ -1,5 +1,4 @@
-import { globSync, readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
 import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
@@ -7,6 +6,7 @@ import { expect, it } from "vitest";
 import type { NodeProcess, Version } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 type Manual = Readonly<Record<string, readonly string[]>>;
@@ -38,8 +38,8 @@ async function outcomeOf(session: Session, sql: string): Promise<Outcome> {
 }
 
 /** Runs each page on a new node, so that the pages do not interfere. */
-async function runPage(commit: string, version: Version, statements: readonly string[]): Promise<Outcome[]> {
-  const [node] = (await releasedNodes(commit, 1)).nodes as [NodeProcess];
+async function runPage(version: Version, statements: readonly string[]): Promise<Outcome[]> {
+  const [node] = (await releasedNodes(PREVIOUS.commit, 1)).nodes as [NodeProcess];
   await node.startAs(version, ["--default_replica_num", "1"]);
   const session = await connectPinned(node.rpc, HANG_LIMIT_MS);
   const createsThem = statements.some((sql) => /^CREATE .* root\.sg\b/.test(sql));
@@ -52,17 +52,15 @@ async function runPage(commit: string, version: Version, statements: readonly st
   return outcomes;
 }
 
-const PAGES = globSync("*/manual.json", { cwd: VERSIONS }).flatMap((file) => {
-  const manual: Manual = JSON.parse(readFileSync(`${VERSIONS}/${file}`, "utf8"));
-  return Object.entries(manual).map(([page, statements]) => ({ commit: dirname(file), page, statements }));
-});
+const MANUAL: Manual = JSON.parse(readFileSync(`${VERSIONS}/${PREVIOUS.commit}/manual.json`, "utf8"));
+const PAGES = Object.entries(MANUAL).map(([page, statements]) => ({ page, statements }));
 
-it.for(PAGES)("the SQL of $page in $commit still works", async ({ commit, page, statements }, { skip }) => {
-  const then = await runPage(commit, "released", statements);
+it.for(PAGES)(`the SQL of $page in ${PREVIOUS.number} still works`, async ({ page, statements }, { skip }) => {
+  const then = await runPage("released", statements);
   // The others are syntax summaries, are in another language, or need more than the page sets up.
   const worked = (_: Outcome, at: number): boolean => then[at]?.error === undefined;
-  console.log(`${commit} ${page}: ${then.filter(worked).length} of ${then.length} examples run on the release`);
+  console.log(`${page}: ${then.filter(worked).length} of ${then.length} examples run on the release`);
   skip(!then.some(worked), "no example runs on the release");
-  const now = await runPage(commit, "today", statements);
+  const now = await runPage("today", statements);
   expect(now.filter(worked)).toEqual(then.filter(worked));
 });

@@ -130,7 +130,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d(time, whole) VALUES (4, 271840880000000000000000)",
     ],
     read: SERIES,
-    writesCorrected: { since: "0.3.0", reason: "the node that is asked takes a whole number beyond 64 bits" },
   },
   {
     name: "times far away",
@@ -145,19 +144,16 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d.s(time, t, u) VALUES (1, 2, 3)",
     ],
     read: ["SELECT * FROM $d", "SELECT * FROM $d.s", "SHOW TIMESERIES $d"],
-    needs: "0.2.0",
   },
   {
     name: "a storage group without series among the nodes",
     write: ["SET STORAGE GROUP TO $g"],
     read: ["COUNT NODES $g LEVEL=1"],
-    answersCorrected: { since: "0.3.0", reason: "it is counted, as SHOW CHILD NODES lists it" },
   },
   {
     name: "last points with names of their own",
     write: ["INSERT INTO $d(time, s, t) VALUES (1, 1, 'one'), (2, 2, 'two')"],
     read: ["SELECT LAST s AS x, s AS y, t FROM $d", "SELECT LAST * FROM $d"],
-    answersCorrected: { since: "0.3.0", reason: "the names are used" },
   },
   {
     name: "last points of several groups, whose names sessions and nodes may keep",
@@ -178,7 +174,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
     name: "a time to live for the storage groups below a path",
     write: ["CREATE DATABASE $g.one", "CREATE DATABASE $g.two", "SET TTL TO $g 86400000", "UNSET TTL TO $g.two"],
     read: ["SHOW TTL ON $g"],
-    needs: "0.3.0",
   },
   {
     name: "times to live of devices, and settings of a storage group",
@@ -189,7 +184,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SET TTL TO $g.e.** INF",
     ],
     read: ["SELECT s FROM $g.**", "SHOW TTL ON $g", "SHOW DATABASES DETAILS $g"],
-    needs: "0.3.0",
   },
   {
     name: "names with quotes, backslashes and line breaks in them",
@@ -199,7 +193,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       `DELETE TIMESERIES $d."C:\\\\"`,
     ],
     read: ["SELECT * FROM $d", `SELECT "a""b" FROM $d`, "SHOW TIMESERIES $d"],
-    needs: "0.3.0",
   },
   {
     name: "columns and conditions that are computed",
@@ -216,7 +209,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a, b FROM $g.* WHERE a > b ALIGN BY DEVICE",
       "SELECT sum(a) FROM $g.* WHERE NOT a > b ALIGN BY DEVICE",
     ],
-    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "aggregates that came later, and conditions on their values",
@@ -231,7 +223,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT extreme(a) FROM $g.* GROUP BY ([0, 8), 2ms) HAVING count(b) > 1 ALIGN BY DEVICE",
       "SELECT sum(a) FROM $d GROUP BY ([0, 8), 2ms) HAVING stddev(b) >= 0",
     ],
-    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "clauses for the rows of a result",
@@ -246,7 +237,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT last_value(a) FROM $g.* GROUP BY ([4, 10), 2ms) FILL(previous) ALIGN BY DEVICE",
       "SELECT LAST * FROM $g.* ORDER BY value DESC LIMIT 2",
     ],
-    answersCorrected: { since: "0.3.0", reason: "nodes of earlier versions refuse them" },
   },
   {
     name: "points before a time",
@@ -256,7 +246,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a FROM $g.* WHERE time = 7 FILL(previous) ALIGN BY DEVICE",
       "SELECT a FROM $g.* WHERE time = 7 FILL(previousUntilLast)",
     ],
-    needs: "0.3.0",
   },
   {
     name: "SELECT INTO",
@@ -265,7 +254,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SELECT a * 2, t INTO ALIGNED $g.e(twice, t) FROM $d",
     ],
     read: ["SELECT * FROM $g.e", "SHOW TIMESERIES $g.e"],
-    needs: "0.3.0",
   },
   {
     name: "texts that read as times",
@@ -281,7 +269,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "INSERT INTO $d(time, s, day, due, raw) VALUES (1, 'b', '2026-12-31', '2026-12-31T00:00:00Z', X'FF00'), (2, 'a', NULL, 5, X'')",
     ],
     read: [...SERIES, "SELECT LAST * FROM $d", "SELECT min_value(s), max_value(day) FROM $d WHERE raw != X'00'"],
-    needs: "0.3.0",
   },
   {
     name: "aliases, tags and attributes",
@@ -298,26 +285,51 @@ export const MIXED_CASES: readonly MixedCase[] = [
       "SHOW TIMESERIES DETAILS $g WHERE hall = '7'",
       "SHOW DEVICES DETAILS $g",
     ],
-    needs: "0.3.0",
   },
   {
-    name: "tags in paths, which GROUP BY TAGS sees in no group until all nodes know them",
+    name: "tags in paths",
     write: [
       "INSERT INTO $g.host:a(time, s) VALUES (1, 1), (2, 8)",
       "INSERT INTO $g.host:b(time, s) VALUES (1, 7), (2, 9)",
       "INSERT INTO $g.core:0.host:a(time, s) VALUES (2, 6), (3, 6)",
     ],
     read: ["SELECT sum(s) FROM $g.** GROUP BY TAGS(host)", "SELECT sum(s) FROM $g.** WHERE s > 5 GROUP BY TAGS(host)"],
-    needs: "0.3.0",
   },
   {
-    name: "templates with nested series, which all nodes refuse until all know them",
+    name: "templates with nested series",
     write: [
       "CREATE TEMPLATE `$g` (speed INT32, GPS (lat FLOAT, lon FLOAT))",
       "SET TEMPLATE `$g` TO $d",
       "INSERT INTO $d.GPS(time, lat) VALUES (1, 1)",
     ],
     read: [...SERIES, "SHOW DEVICES DETAILS $d"],
-    needs: "0.3.0",
+  },
+  {
+    name: "held values, meters and comparisons between devices",
+    write: [
+      "INSERT INTO $d(time, v) VALUES (10, 8120), (20, 0), (30, 8121)",
+      "INSERT INTO $g.e(time, v, w) VALUES (10, 1, 5), (25, 3, NULL)",
+    ],
+    read: [
+      "SELECT consumption(v), increase(v), count(meter_defect(v)) FROM $g.* WHERE time < 40 ALIGN BY DEVICE",
+      "SELECT max(locf(v)), duration(nullif(v, 0)) FROM $g.* WHERE time >= 15 AND time < 40 GROUP BY LEVEL = 1",
+      "SELECT sum(coalesce(w, v)), max(moving_average(v, 15ms)), sum(sum(v)) OVER () FROM $g.* ALIGN BY DEVICE",
+      "SELECT count(v) FROM $g.* GROUP BY v, LEVEL = 1",
+    ],
+  },
+  {
+    name: "device tags, widened series, names in quotes and deletions by value",
+    write: [
+      "CREATE ALIGNED TIMESERIES $d(i INT32, f FLOAT)",
+      "INSERT INTO $d(time, i, f) VALUES (1, -127, 0.5), (2, 5, 1.5), (3, -127, 2.5)",
+      'INSERT INTO $g."d 2"(time, i) VALUES (1, 1), (2, 2)',
+      "ALTER DEVICE $d UPSERT TAGS(line='a')",
+      "ALTER TIMESERIES $d.i SET DATA TYPE INT64",
+      "ALTER TIMESERIES $d.f SET DATA TYPE DOUBLE",
+      "INSERT INTO $d(time, i, f, later) VALUES (4, 3000000000, 0.1, 1)",
+      "DELETE FROM $d.i WHERE i = -127",
+      "DELETE FROM $g.d*.i WHERE time = 2",
+    ],
+    read: [...SERIES, "SELECT count(i) FROM $g.d*"],
   },
 ];

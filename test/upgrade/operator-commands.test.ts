@@ -4,14 +4,14 @@ import { OPERATOR_COMMANDS } from "@ringtide/proto/commands";
 import { expect, it } from "vitest";
 import type { NodeProcess, Version } from "../robustness/support/node-process.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-
-/** Release 0.5.0 validated operator commands by hand. Their schemas must accept and reject the same requests. */
+import { PREVIOUS } from "./support/releases.ts";
 
 interface Request {
   readonly do: string;
 }
 
-const ADDED_SINCE = ["confirmTime", "restoreDefaultPolicy"];
+/** The commands that the previous release does not have. */
+const ADDED_SINCE: readonly string[] = [];
 /** A valid value for each field of any command. */
 const VALID = {
   node: 1,
@@ -48,6 +48,7 @@ const VALID = {
   destination: "file:///lake",
   refusal: "a",
   token: "a",
+  date: "2000-01-01",
   tool: { id: 1, address: "a:1", startedMs: 1, role: "stopped", defaultStore: "file://", destinations: [], tasks: [] },
 };
 const EXPORT = { do: "createExport", mode: "FULL", path: VALID.path, destination: VALID.destination };
@@ -75,12 +76,12 @@ async function outcomeAt({ rpc }: NodeProcess, request: Request): Promise<string
 }
 
 async function singleNode(version: Version): Promise<NodeProcess> {
-  const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
+  const [node] = (await releasedNodes(PREVIOUS.commit, 1)).nodes as [NodeProcess];
   await node.startAs(version, ["--default_replica_num", "1"]);
   return node;
 }
 
-it("answers valid and malformed operator commands as 0.5.0 does", async () => {
+it(`answers valid and malformed operator commands as ${PREVIOUS.number} does`, async () => {
   const nodes = await Promise.all([singleNode("released"), singleNode("today")]);
   const requests = Object.entries(OPERATOR_COMMANDS)
     .filter(([name]) => !ADDED_SINCE.includes(name))
@@ -88,13 +89,13 @@ it("answers valid and malformed operator commands as 0.5.0 does", async () => {
   const differences: string[] = [];
   let accepted = 0;
   for (const request of requests) {
-    // 0.5.0 looks for the export before it validates the other fields.
+    // Otherwise only the first of these requests would find an export.
     if (request.do === "deleteExport") await Promise.all(nodes.map((node) => outcomeAt(node, EXPORT)));
     const [released, current] = await Promise.all(nodes.map((node) => outcomeAt(node, request)));
     if (released !== current) differences.push(`${JSON.stringify(request)}: ${released}, now ${current}`);
     if (released === "accepted") accepted++;
   }
-  console.log(`${requests.length} requests, ${accepted} accepted by 0.5.0`);
+  console.log(`${requests.length} requests, ${accepted} accepted by ${PREVIOUS.number}`);
   expect(differences).toEqual([]);
   expect(accepted).toBeGreaterThan(100);
 });

@@ -8,8 +8,9 @@ import { DeltaTable } from "@ringtide/delta";
 import { openStore } from "@ringtide/object-store";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { restoreCluster, succeeded } from "../support/backups.ts";
-import { endTestCluster, rpcAddresses } from "../support/cluster.ts";
+import { endTestCluster, NO_TIMEOUTS, rpcAddresses } from "../support/cluster.ts";
 import { columnOf, ExportPrograms, STORE_PORTS } from "../support/export/programs.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
@@ -29,6 +30,9 @@ import {
   valueOfSecond,
 } from "./dataset/pipelines.ts";
 import { answerOf, firstColumn } from "./support/answers.ts";
+import { nodesOfRelease } from "./support/released-nodes.ts";
+import { ReleasedPrograms } from "./support/released-programs.ts";
+import { SINGLE_NODE } from "./support/row-sender.ts";
 import { copyOf, VERSIONS } from "./support/versions.ts";
 
 const WITH_PIPELINES = globSync(`${VERSIONS}/*/pipelines`).map((path) => basename(dirname(path)));
@@ -37,6 +41,30 @@ interface Site {
   readonly state: LocalClusterState;
   readonly node: LocalNode;
   readonly session: Session;
+}
+
+async function startSite(directory: string): Promise<Site> {
+  const state = await startCluster({
+    directory,
+    nodes: undefined,
+    replicas: undefined,
+    basePort: undefined,
+    flags: {},
+  });
+  return { state, node: state.nodes[0] as LocalNode, session: await connect({ addresses: rpcAddresses(state) }) };
+}
+
+async function endSite({ session, state }: Site): Promise<void> {
+  await session.close();
+  await endTestCluster(state);
+}
+
+/** The sync client's directory is named after the port that the target had in the release. Returns the client's flags. */
+function resumeSync(source: Site, target: Site, { syncClient }: PipelineFacts): string[] {
+  const { port } = addressOf(target.node.sync ?? "");
+  const clients = `${source.node.dataDirectory}/sync-client`;
+  renameSync(`${clients}/${syncClient}`, `${clients}/127.0.0.1-${port}`);
+  return [...syncFlags(source.state.directory, port), "--once"];
 }
 
 /** The change feeds for which a table has recorded positions. A task that restarts from scratch gets a new feed. */
@@ -57,19 +85,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   let targetCluster: Site;
 
   async function open(name: string): Promise<Site> {
-    const directory = copyOf({ archive: `${released}/${name}.tar.br` }, await portsFor(1));
-    const state = await startCluster({
-      directory,
-      nodes: undefined,
-      replicas: undefined,
-      basePort: undefined,
-      flags: {},
-    });
-    const site = {
-      state,
-      node: state.nodes[0] as LocalNode,
-      session: await connect({ addresses: rpcAddresses(state) }),
-    };
+    const site = await startSite(copyOf({ archive: `${released}/${name}.tar.br` }, await portsFor(1)));
     opened.push(site);
     return site;
   }
@@ -80,10 +96,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   });
 
   afterAll(async () => {
-    for (const { session, state } of opened) {
-      await session.close();
-      await endTestCluster(state);
-    }
+    for (const site of opened) await endSite(site);
   });
 
   it("resumes: continuous queries start at their saved position, and skip no window", async () => {
@@ -105,9 +118,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     const write = `INSERT INTO ${AT_TARGET}.m0(time, v) VALUES (-1, 1)`;
     await expect(targetCluster.session.execute(write)).rejects.toMatchObject({ code: "READ_ONLY" });
     await targetCluster.session.execute("SET SYSTEM TO WRITABLE");
-    const { port } = addressOf(targetCluster.node.sync ?? "");
-    const clients = `${source.node.dataDirectory}/sync-client`;
-    renameSync(`${clients}/${facts.syncClient}`, `${clients}/127.0.0.1-${port}`);
+    const flags = resumeSync(source, targetCluster, facts);
     const identities = async () => ({
       targets: (await syncReportOf(source)).copies
         .filter(({ settings }) => settings.kind === "sync")
@@ -122,7 +133,6 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
       const expected = (await readLine(source.session, STORAGE_GROUP)).filter(({ time }) => time !== DELETED_AT_TARGET);
       const present = new Set((await readLine(targetCluster.session, AT_TARGET)).map(({ value }) => value));
       const missing = expected.filter(({ value }) => !present.has(value)).length;
-      const flags = [...syncFlags(source.state.directory, port), "--once"];
       const { err } = await succeeded(runScript("start-sync-client.sh", flags));
       expect(err).toContain(` ${missing.toLocaleString("en")} rows`);
       expect(err).not.toContain("warning");
@@ -176,4 +186,31 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     expect(firstColumn(await answerOf(session, "SHOW CONTINUOUS QUERIES")).sort()).toEqual(["newest", "sums"]);
     expect(await readLine(session, STORAGE_GROUP)).toHaveLength(DEVICES.length * FIRST_ROWS);
   });
+});
+
+it("sync holds back and reports a deletion that 0.3.0 has logged without saying which rows were visible", async () => {
+  const released = `${VERSIONS}/7e4ced9c/pipelines`;
+  const programs = new ReleasedPrograms("7e4ced9c");
+  onTestFinished(() => programs.remove());
+  const ports = await portsFor(1);
+  const directory = copyOf({ archive: `${released}/edge.tar.br` }, ports);
+  const [node] = nodesOfRelease(programs, directory, ports) as [NodeProcess];
+  onTestFinished(() => node.kill());
+  await node.startAs("released", [...SINGLE_NODE, "--cluster_name", "edge"]);
+  const session = await (await programs.client()).connect({ addresses: [node.rpc], ...NO_TIMEOUTS });
+  onTestFinished(() => session.close());
+  for (const sql of ["DROP CQ sums", `SET TTL TO ${STORAGE_GROUP} 86400000`, `DELETE FROM ${STORAGE_GROUP}.m2.v`])
+    await session.execute(sql);
+  await session.close();
+  await node.stop();
+
+  const source = await startSite(directory);
+  onTestFinished(() => endSite(source));
+  const target = await startSite(copyOf({ archive: `${released}/centre.tar.br` }, await portsFor(1)));
+  onTestFinished(() => endSite(target));
+  await target.session.execute("SET SYSTEM TO WRITABLE");
+  const flags = resumeSync(source, target, JSON.parse(readFileSync(`${released}/facts.json`, "utf8")));
+  expect((await succeeded(runScript("start-sync-client.sh", flags))).err).toContain("deletions held back in 1 series");
+  const { rows } = await answerOf(target.session, `SELECT v FROM ${AT_TARGET}.m2 WHERE time < ${FIRST_ROWS}`);
+  expect(rows, "all but the row that the target has deleted").toHaveLength(FIRST_ROWS - 1);
 });

@@ -1,22 +1,23 @@
-import { cpSync, globSync, readdirSync, readFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PROJECT } from "../support/scripts.ts";
 import { messagesOf } from "./support/messages.ts";
 import { type Observed, observe } from "./support/observe.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { settingsOf } from "./support/settings.ts";
 import { brokenShape } from "./support/shape.ts";
 import { VERSIONS } from "./support/versions.ts";
 
-describe.each(readdirSync(VERSIONS))("user code written for version %s", (version) => {
-  const released = `${VERSIONS}/${version}`;
+describe(`user code written for ${PREVIOUS.number}`, () => {
+  const released = `${VERSIONS}/${PREVIOUS.commit}`;
   const then = JSON.parse(readFileSync(`${released}/observed.json`, "utf8")) as Observed;
   let programs: ReleasedPrograms;
   let now: Observed;
 
   beforeAll(async () => {
-    programs = new ReleasedPrograms(version);
+    programs = new ReleasedPrograms(PREVIOUS.commit);
     // The copy resolves to that version's client library, and the original to the current one.
     cpSync(`${released}/programs`, `${programs.directory}/programs`, { recursive: true });
     now = await observe({

@@ -3,8 +3,9 @@ import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Client, type Outcome, type Query } from "./same-results/client.ts";
 import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
-import { type Difference, exceptionFor, firstDifference, isAnalyzed, shortenAges } from "./same-results/compare.ts";
+import { type Difference, exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
+import { PREVIOUS } from "./support/releases.ts";
 
 const QUERIES = Number(process.env["QUERIES"] ?? amount(100, 4000));
 /** A seed determines a data set and its queries. A longer run of a seed begins with the queries of a shorter one. */
@@ -79,20 +80,12 @@ async function compare(
   const upgraded = others.at(-1) as Outcome;
   report.addQuery(query, expected);
   const exceptions = new Set<string>();
-  const runVariant = async (text: string) => (text === query.text ? undefined : clients[0]?.run({ ...query, text }));
-  // Conditions now truncate a time that is finer than the precision, so the release must be given the truncated one.
-  const ofTruncated = await runVariant(query.text.replaceAll(/(?<=\d)500u/g, "000u"));
-  const withShorterAges = (await runVariant(shortenAges(query.text))) ?? expected;
   const differences: Difference[] = [];
   for (const [at, coordinator] of COORDINATORS.entries()) {
     const actual = others[at] as Outcome;
     const difference = firstDifference(query, expected, actual);
     if (difference === undefined) continue;
-    const isTruncated =
-      coordinator !== "released" && ofTruncated && firstDifference(query, ofTruncated, actual) === undefined;
-    const exception = isTruncated
-      ? "a condition truncates its time"
-      : exceptionFor({ query, expected, actual, upgraded, withShorterAges, difference, coordinator, hasEqualFiles });
+    const exception = exceptionFor({ query, expected, actual, upgraded, difference, coordinator, hasEqualFiles });
     if (exception === undefined)
       differences.push({ ...difference, text: `${TITLES[coordinator]}: ${difference.text}` });
     else exceptions.add(exception);
@@ -144,9 +137,9 @@ async function compareAll(clusters: Clusters, data: DataSet, seed: number, repor
 const LIMIT_MS = process.env["QUERIES"] === undefined ? undefined : 0;
 
 it(
-  "random queries have the results of version f7d665ff, in a mixed cluster and in a current one",
+  `random queries have the results of ${PREVIOUS.number}, in a mixed cluster and in a current one`,
   async () => {
-    const clusters = await Clusters.start("f7d665ff");
+    const clusters = await Clusters.start();
     const report = new Report();
     let sharedDataSets = 0;
     for (const seed of seeds(SEED_COUNT)) {

@@ -1,19 +1,20 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { promisify } from "node:util";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { portsFor } from "../support/ports.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../support/scripts.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { VERSIONS } from "./support/versions.ts";
 
-const RELEASE_0_5_0 = `${VERSIONS}/f7d665ff`;
+const RELEASED = `${VERSIONS}/${PREVIOUS.commit}`;
 const run = promisify(execFile);
 
-it.each(readdirSync(VERSIONS))("stop-node.sh stops a node of %s", async (version) => {
-  const [node] = (await releasedNodes(version, 1)).nodes;
+it(`stop-node.sh stops a node of ${PREVIOUS.number}`, async () => {
+  const [node] = (await releasedNodes(PREVIOUS.commit, 1)).nodes;
   if (node === undefined) throw new Error("no nodes");
   const home = node.spec.directory;
   node.startWith({ version: "released", settings: { default_replica_num: "1" } });
@@ -25,7 +26,7 @@ it.each(readdirSync(VERSIONS))("stop-node.sh stops a node of %s", async (version
 
 // The second is the command line of the systemd unit and of the image. Both send their signals to the pid they started.
 it.each([["sbin/start-node.sh"], ["bin/ringtide", "start"]])(
-  "%s keeps its pid, passes the image's health check, and is stopped by stop-node.sh of 0.5.0",
+  `%s keeps its pid, passes the image's health check, and is stopped by stop-node.sh of ${PREVIOUS.number}`,
   async (script, ...words) => {
     const home = temporaryDirectory();
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
@@ -41,7 +42,7 @@ it.each([["sbin/start-node.sh"], ["bin/ringtide", "start"]])(
       default_replica_num: 1,
     };
     const flags = Object.entries(settings).flatMap(([key, value]) => [`--${key}`, `${value}`]);
-    const args = [...words, "-c", `${RELEASE_0_5_0}/conf`, "--home", home, ...flags];
+    const args = [...words, "-c", `${RELEASED}/conf`, "--home", home, ...flags];
     const node = spawn(`${PROJECT}/${script}`, args, { stdio: "ignore" });
     const ended = once(node, "exit");
     onTestFinished(() => void node.kill("SIGKILL"));
@@ -52,7 +53,7 @@ it.each([["sbin/start-node.sh"], ["bin/ringtide", "start"]])(
         () => false,
       ),
     );
-    const { stdout } = await run(`${RELEASE_0_5_0}/sbin/stop-node.sh`, ["--home", home]);
+    const { stdout } = await run(`${RELEASED}/sbin/stop-node.sh`, ["--home", home]);
     expect(stdout).toBe(`stopped node ${node.pid}\n`);
     expect(await ended).toEqual([0, null]);
   },

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
@@ -10,10 +11,11 @@ import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
-import { nodesOfRelease, SEEDS } from "./support/released-nodes.ts";
+import { hasSwitchedTo, nodesOfRelease, SEEDS } from "./support/released-nodes.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
+import { PREVIOUS } from "./support/releases.ts";
 
-/* Syncs deletions and properties both ways between a current cluster and a 0.3.0 cluster that is being upgraded. */
+/* Syncs deletions and properties both ways between a current cluster and one of the previous release that is being upgraded. */
 
 type Site = Pick<NodeProcess, "rpc" | "sync" | "dataDirectory">;
 
@@ -22,7 +24,7 @@ const NOW = Date.now();
 /** Enough devices that every node leads a group with some of them. */
 const DEVICES = Array.from({ length: 8 }, (_, i) => `d${i}`);
 
-const programs = new ReleasedPrograms("7e4ced9c");
+const programs = new ReleasedPrograms(PREVIOUS.commit);
 const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
 let nodes: readonly NodeProcess[] = [];
 let state: LocalClusterState;
@@ -56,11 +58,19 @@ async function run({ rpc }: Site, ...statements: readonly string[]) {
   }
 }
 
-/** Runs one sync round, and returns the sync client's stderr. */
-async function send(from: Site, to: Site, group: string): Promise<string> {
+/** Runs one sync round. */
+async function send(from: Site, to: Site, group: string): Promise<void> {
   const flags = ["--home", home, "--data_dirs", from.dataDirectory, "--server_port", `${addressOf(to.sync).port}`];
-  const what = ["--target_path", "root.far", "--sync_storage_groups", `root.${group}`, "--once"];
-  return (await succeeded(runScript("start-sync-client.sh", [...flags, ...what]))).err;
+  const what = [
+    "--target_path",
+    "root.far",
+    "--sync_storage_groups",
+    `root.${group}`,
+    "--compression",
+    "gzip",
+    "--once",
+  ];
+  await succeeded(runScript("start-sync-client.sh", [...flags, ...what]));
 }
 
 /**
@@ -85,10 +95,10 @@ async function story(source: Site, target: Site, group: string, meanwhile: () =>
     `ALTER TIMESERIES root.${group}.d2.s ADD TAGS unit=rpm`,
   );
   await meanwhile();
-  const said = await send(source, target, group);
+  await send(source, target, group);
   const counts = await run(target, `SELECT count(s) FROM root.far.${group}.*`);
   const tags = (await run(target, `SHOW TIMESERIES root.far.${group}`)).map(({ values }) => values[6]);
-  return { said, counts: counts[0]?.values.map(Number), tags: tags.slice(0, 3) };
+  return { counts: counts[0]?.values.map(Number), tags: tags.slice(0, 3) };
 }
 
 async function upgrade(some: readonly NodeProcess[]): Promise<void> {
@@ -102,31 +112,25 @@ async function upgrade(some: readonly NodeProcess[]): Promise<void> {
 const OWN = '{"hall":"7"}';
 const MERGED = '{"hall":"7","unit":"rpm"}';
 /** d0 and d1 have lost the rows that were visible at the source. */
-const LIMITED = [1, 1, 2, 2, 2, 2, 2, 2];
-/** 0.3.0 does not record which rows were visible, so only the deletion with a start time takes effect. */
-const HELD_BACK = DEVICES.map(() => 2);
+const SYNCED = { counts: [1, 1, 2, 2, 2, 2, 2, 2], tags: [OWN, OWN, MERGED] };
 
-it("a 0.3.0 target keeps its older rows, and the tags of series that the source does not alter", async () => {
-  const { said, ...left } = await story(today, older, "a");
-  expect(left).toEqual({ counts: LIMITED, tags: [OWN, OWN, '{"unit":"rpm"}'] });
-  expect(said).toContain("the series is kept, because a 0.3.0 target cannot check");
+it(`a cluster of ${PREVIOUS.number} is a target and a source`, async () => {
+  expect(await story(today, older, "a")).toEqual(SYNCED);
+  expect(await story(older, today, "b")).toEqual(SYNCED);
 });
 
-it("a cluster with nodes of both releases logs nothing that 0.3.0 cannot apply", async () => {
+it("a cluster with nodes of both releases is a target and a source", async () => {
   await upgrade([older]);
-  expect(await story(today, older, "b")).toMatchObject({ counts: LIMITED });
-  expect(await story(older, today, "c")).toMatchObject({ counts: HELD_BACK, tags: [OWN, OWN, MERGED] });
+  expect(await story(today, older, "c")).toEqual(SYNCED);
+  expect(await story(older, today, "d")).toEqual(SYNCED);
   await caughtUp(nodes.map(({ rpc }) => rpc));
 });
 
-it("deletions from before the upgrade are held back and reported, and later ones are limited", async () => {
-  const { said, ...left } = await story(older, today, "d", () => upgrade(nodes.slice(1)));
-  expect(left).toEqual({ counts: HELD_BACK, tags: [OWN, OWN, MERGED] });
-  expect(said).toContain("deletions held back in 2 series");
-  await eventually("the cluster has version 4", async () =>
-    nodes.some(({ output }) => output.includes("newer version of the cluster")),
-  );
-  await caughtUp(nodes.map(({ rpc }) => rpc));
-  expect(await story(older, today, "e")).toMatchObject({ counts: LIMITED, tags: [OWN, OWN, MERGED] });
-  expect(await story(today, older, "f")).toMatchObject({ counts: LIMITED, tags: [OWN, OWN, MERGED] });
+it("changes from before the upgrade are synced after it", async () => {
+  const finishUpgrade = async (): Promise<void> => {
+    await upgrade(nodes.slice(1));
+    await eventually("the cluster has the newest version", () => hasSwitchedTo(NEWEST_CLUSTER_VERSION, nodes));
+  };
+  expect(await story(older, today, "e", finishUpgrade)).toEqual(SYNCED);
+  expect(await story(today, older, "f")).toEqual(SYNCED);
 });

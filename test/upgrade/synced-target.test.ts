@@ -1,17 +1,20 @@
 import { addressOf } from "@ringtide/cli";
 import { connect, operate, parseAddress } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, onTestFinished } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { comparedFrom } from "./support/asking.ts";
-import { releasedNodes } from "./support/released-nodes.ts";
+import { hasSwitchedTo, releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { at } from "./support/tags.ts";
 
-/* A current cluster syncs to one of 0.5.0, which holds its upgrade, returns, and then completes the upgrade. */
+/* A current cluster syncs to one of the previous release, which holds its upgrade, returns, and then completes the upgrade. */
 
-const HOLD = ["--hold_upgrade_at", "0.5.0"];
+const HOLD = ["--hold_upgrade_at", PREVIOUS.number];
+const OUTCOME = { tagged: 2, isOrphan: true, isSynced: true };
 
 /** Returns the rows of the last statement. */
 function run({ rpc }: { readonly rpc: string }, ...statements: readonly string[]): Promise<readonly string[]> {
@@ -23,7 +26,7 @@ function run({ rpc }: { readonly rpc: string }, ...statements: readonly string[]
 }
 
 async function startSites() {
-  const { nodes, home } = await releasedNodes("f7d665ff");
+  const { nodes, home } = await releasedNodes(PREVIOUS.commit);
   await Promise.all(nodes.map((node) => node.startAs("released")));
   const state = await startTestCluster({ nodes: 1, flags: { cluster_name: "source" } });
   onTestFinished(() => endTestCluster(state));
@@ -40,7 +43,7 @@ async function startSites() {
   return { nodes, home, source: { rpc }, send, restart };
 }
 
-/** Syncs a tagged device, and causes each field that cluster version 6 adds to the list of deletions. */
+/** Syncs a tagged device, and causes deletions by a dropped user and by sync. */
 async function work(sites: Awaited<ReturnType<typeof startSites>>, target: NodeProcess, name: string) {
   const { source, send } = sites;
   const device = `root.plant.${name}`;
@@ -64,7 +67,7 @@ async function work(sites: Awaited<ReturnType<typeof startSites>>, target: NodeP
   };
 }
 
-it("a sync target of version f7d665ff stores device tags and new deletion records only after its upgrade", async () => {
+it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records while it is mixed, held and rolled back`, async () => {
   const sites = await startSites();
   const { nodes, home, restart } = sites;
   const [first, ...others] = nodes as [NodeProcess, ...NodeProcess[]];
@@ -80,14 +83,13 @@ it("a sync target of version f7d665ff stores device tags and new deletion record
   await restart(nodes, "released");
   for (const node of nodes) await expect.poll(() => run(node, "SHOW DELETIONS")).toEqual(list);
   for (const { undo, ...outcome } of [mixed, held]) {
-    expect(outcome).toEqual({ tagged: 1, isOrphan: false, isSynced: false });
+    expect(outcome).toEqual(OUTCOME);
     expect(await run(first, undo)).toEqual(["1 0 0 0 0 0"]);
   }
   await expect.poll(() => comparedFrom(first)).toBe("agrees");
 
   await restart(nodes, "today");
-  const tag = "ALTER DEVICE root.plant.held UPSERT TAGS(k=1) WITHOUT TIMESERIES";
-  for (const node of nodes) await expect.poll(() => run(node, tag)).toEqual([]);
-  expect(await work(sites, first, "upgraded")).toMatchObject({ tagged: 2, isOrphan: true, isSynced: true });
+  await expect.poll(() => hasSwitchedTo(NEWEST_CLUSTER_VERSION, nodes)).toBe(true);
+  expect(await work(sites, first, "upgraded")).toMatchObject(OUTCOME);
   for (const node of nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
 });

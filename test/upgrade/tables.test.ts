@@ -4,6 +4,7 @@ import { startGateway, textRows } from "../e2e/tables/support.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { NO_TIMEOUTS } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 
 const FLAGS = ["--default_replica_num", "1"];
 const LINES = "pumps,pump=p1 flow=1.5,rpm=10i 1000\npumps,pump=p1 flow=2.5 3000\npumps,pump=p2 flow=4,rpm=20i 2000";
@@ -17,8 +18,8 @@ const ANSWERS = {
   "SELECT tablename FROM pg_tables WHERE schemaname = 'plant' ORDER BY 1": ["pumps", "pumps_tags"],
 };
 
-it("the gateway reads tables, last values and stored tags from a node of 0.5.0, and after its upgrade", async () => {
-  const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
+it(`the gateway reads tables, last values and stored tags from a node of ${PREVIOUS.number}, and after its upgrade`, async () => {
+  const [node] = (await releasedNodes(PREVIOUS.commit, 1)).nodes as [NodeProcess];
   await node.startAs("released", FLAGS);
   const written = await fetch(`http://${node.http}/write?precision=ms&db=plant`, { method: "POST", body: LINES });
   expect(written.status).toBe(204);

@@ -4,17 +4,18 @@ import { expect, it } from "vitest";
 import { InfluxClient } from "../e2e/influxql/support.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
+import { NO_TIMEOUTS } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { wallClockOptions } from "../support/wall-clock.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
+import { PREVIOUS } from "./support/releases.ts";
 import { at } from "./support/tags.ts";
 
 const DAY_MS = 86_400_000;
 const ONE_REPLICA = ["--default_replica_num", "1"];
-const HOLD = ["--hold_upgrade_at", "0.5.0"];
 
-function rowCount({ rpc }: NodeProcess, sql = "SELECT s FROM root.g.d"): Promise<number> {
-  return at(rpc, async (session) => (await (await session.execute(sql)).toArray()).length);
+function rowCount({ rpc }: NodeProcess): Promise<number> {
+  return at(rpc, async (session) => (await (await session.execute("SELECT s FROM root.g.d")).toArray()).length);
 }
 
 async function problemsAt({ rpc }: NodeProcess): Promise<string[]> {
@@ -23,31 +24,27 @@ async function problemsAt({ rpc }: NodeProcess): Promise<string[]> {
 }
 
 it("the first start on directories of version f7d665ff doubts clocks that are a year ahead of their files", async () => {
-  const { nodes } = await releasedNodes("f7d665ff");
+  const { programs, nodes } = await releasedNodes("f7d665ff");
   const [first, second] = nodes as [NodeProcess, NodeProcess];
   const lastRun = new Date(Date.now() - 365 * DAY_MS);
   await Promise.all(nodes.map((node) => node.startAs("released")));
-  await rowCount(first, `INSERT INTO root.g.d(time, s) VALUES (${lastRun.getTime()}, 1)`);
-  await rowCount(first, `SET TTL TO root.g ${DAY_MS}`);
+  const session = await (await programs.client()).connect({ addresses: [first.rpc], ...NO_TIMEOUTS });
+  await session.execute(`INSERT INTO root.g.d(time, s) VALUES (${lastRun.getTime()}, 1)`);
+  await session.execute(`SET TTL TO root.g ${DAY_MS}`);
+  await session.close();
   await Promise.all(nodes.map((node) => node.kill()));
   for (const { dataDirectory } of nodes.map(({ spec }) => spec))
     for (const name of readdirSync(dataDirectory)) utimesSync(`${dataDirectory}/${name}`, lastRun, lastRun);
 
-  await Promise.all(nodes.map((node) => node.startAs("today", HOLD)));
+  await Promise.all(nodes.map((node) => node.startAs("today")));
   await expect.poll(() => problemsAt(first)).toContain("time-untrusted");
   expect(await rowCount(first)).toBe(1);
   await operate(parseAddress(second.rpc), { do: "confirmTime", date: new Date().toISOString().slice(0, 10) });
   await expect.poll(() => problemsAt(first)).not.toContain("time-untrusted");
   expect(await rowCount(first)).toBe(0);
-
-  // The earlier release ignores the new file, and the new fields in the heartbeats of the others.
-  await first.stop();
-  await first.startAs("released");
-  await rowCount(first, "INSERT INTO root.g.d(s) VALUES (2)");
-  await expect.poll(() => rowCount(first)).toBe(1);
 });
 
-it("a continuous query of version f7d665ff leaves expired windows alone when the TTL grows in a held upgrade", async () => {
+it("a continuous query of version f7d665ff leaves expired windows alone when the TTL grows after the upgrade", async () => {
   const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
   const influx = new InfluxClient(`http://${node.http}`, "plant");
   const write = async (ageMs: number): Promise<void> => {
@@ -63,18 +60,13 @@ it("a continuous query of version f7d665ff leaves expired windows alone when the
   );
   await node.stop();
 
-  await node.startAs("today", [...ONE_REPLICA, ...HOLD]);
+  await node.startAs("today", ONE_REPLICA);
   await write(0);
   await expect.poll(results).toHaveLength(1);
   await influx.rows("ALTER RETENTION POLICY raw ON plant DURATION 9d");
   await write(3 * DAY_MS);
   await write(DAY_MS);
   await expect.poll(results).toHaveLength(2);
-  await node.stop();
-
-  // The earlier release continues the query, and recomputes all windows.
-  await node.startAs("released", ONE_REPLICA);
-  await expect.poll(results).toHaveLength(3);
 });
 
 it("a console login of version f7d665ff survives boots in 1970 and ten years ahead", async () => {
@@ -95,8 +87,8 @@ it("a console login of version f7d665ff survives boots in 1970 and ten years ahe
   }
 });
 
-it("a backup that version f7d665ff dated in the future is reported, and replaced after the upgrade", async () => {
-  const { nodes, home } = await releasedNodes("f7d665ff", 1);
+it(`a backup that ${PREVIOUS.number} dated in the future is reported, and replaced after the upgrade`, async () => {
+  const { nodes, home } = await releasedNodes(PREVIOUS.commit, 1);
   const [node] = nodes as [NodeProcess];
   const backUp = () => succeeded(runScript("backup.sh", ["--to", `${home}/store`, "-h", node.rpc]));
   const environment = { NODE_OPTIONS: wallClockOptions(Date.now() + 365 * DAY_MS) };
@@ -105,14 +97,8 @@ it("a backup that version f7d665ff dated in the future is reported, and replaced
   await backUp();
   await node.stop();
 
-  // A replica of the earlier release would keep the later time, so all replicas must.
-  await node.startAs("today", [...ONE_REPLICA, ...HOLD]);
-  await backUp();
-  expect(await problemsAt(node)).toContain("backup-old");
-  await node.stop();
-
   await node.startAs("today", ONE_REPLICA);
-  await node.prints("switched to a newer");
+  expect(await problemsAt(node)).toContain("backup-old");
   await backUp();
   expect(await problemsAt(node)).not.toContain("backup-old");
 });

@@ -1,11 +1,10 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import { isBefore } from "./support/releases.ts";
-import { VERSIONS } from "./support/versions.ts";
+import { PREVIOUS } from "./support/releases.ts";
 
 const FILLER = Buffer.alloc(1000, 0xa5);
 const MAX_ROWS = 1000;
@@ -13,8 +12,8 @@ const MAX_ROWS = 1000;
 const endsWithFiller = ({ dataDirectory }: NodeProcess) =>
   readFileSync(`${dataDirectory}/log/segment-0000000001.log`).subarray(-FILLER.length).equals(FILLER);
 
-it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node that was killed", async (version) => {
-  const { programs, nodes } = await releasedNodes(version);
+it(`${PREVIOUS.number} starts on the log of a current node that was killed`, async () => {
+  const { nodes } = await releasedNodes(PREVIOUS.commit);
   const [tried, other] = nodes as [NodeProcess, NodeProcess];
   const addresses = nodes.map(({ rpc }) => rpc);
   await Promise.all(nodes.map((node) => node.startAs("released")));
@@ -35,9 +34,7 @@ it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node t
 
   await tried.startAs("released");
   await caughtUp(addresses);
-  // Only releases that do not write the filler themselves mistake it for a torn record.
-  expect(tried.output.includes("torn tail of the log")).toBe(isBefore(programs.release, "0.3.0"));
-  expect(tried.output).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
+  expect(tried.output).not.toMatch(/torn tail of the log|damaged or missing|entries are missing|lacks entries/);
   const reader = await connect({ addresses: [tried.rpc] });
   onTestFinished(() => reader.close());
   expect(await (await reader.execute("SELECT s FROM root.back.d")).toArray()).toHaveLength(rows);

@@ -9,7 +9,7 @@ import { check, say, shows } from "./steps.ts";
 
 /*
  * Types the commands of README.md, docs/install.md and docs/upgrading.md that need npm into a container. npm works
- * offline there, from the host's cache. SITE_CHECKOUT has the results of "Build", and SITE_RELEASE is release 0.5.0.
+ * offline there, from the host's cache. SITE_CHECKOUT has the results of "Build", and SITE_RELEASE is release 0.6.0.
  */
 const ROOT = "root:secret-password";
 const install = new Page("docs/install.md");
@@ -88,10 +88,10 @@ async function upgradeAndReturn(): Promise<void> {
   const [upgrade = ""] = page.blocks("Upgrade a cluster");
   const settings = "/etc/ringtide/ringtide-cluster.properties";
   await machine.run(`
-    npm install -g ./ringtide-0.5.0.tgz
+    npm install -g ./ringtide-0.6.0.tgz
     (umask 077; echo secret-password >password)
     ringtide setup node 10.0.0.1 --password-file password`);
-  await checkService("the release, from npm", "0.5.0");
+  await checkService("the release, from npm", "0.6.0");
   await machine.run(`echo '${page.blocks("Hold an upgrade", "properties").join("")}' >>${settings}\n${upgrade}`);
   await checkService("the archive", VERSION);
   await machine.run(`
@@ -99,7 +99,7 @@ async function upgradeAndReturn(): Promise<void> {
     ${page.code(/^ln -sf "/)}
     sed -i /hold_upgrade_at/d ${settings}
     systemctl start ringtide`);
-  await checkService("back on the release", "0.5.0");
+  await checkService("back on the release", "0.6.0");
   const withNpm = upgrade.replace(/^ *tar .*/m, "").replace(/(^ *ln .*\n)+/m, `${page.code(/^npm install -g/)}\n`);
   await machine.run(withNpm.replace("/opt/ringtide", install.code(/^\$\(npm root -g\)/)));
   await checkService("upgraded with npm", VERSION);

@@ -3,6 +3,7 @@ import { VERSION } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { checkoutOf } from "../../../bench/support/release.ts";
 import { canTest } from "../../robustness/support/capabilities.ts";
+import { PREVIOUS } from "../../upgrade/support/releases.ts";
 import { builtCheckout, onHost } from "./kit.ts";
 import { follow } from "./site.ts";
 
@@ -31,7 +32,7 @@ it.runIf(hasNamespaces && canTest("the installation guide", "systemd"))(
     const out = await follow("docs/install.md", `${import.meta.dirname}/follow-install.ts`, {
       SITE_ARCHIVES: archives,
       SITE_CHECKOUT: checkout,
-      SITE_RELEASE: checkoutOf("f7d665ff").directory,
+      SITE_RELEASE: checkoutOf(PREVIOUS.commit).directory,
       SITE_NPM_CACHE: await onHost("npm config get cache", checkout),
       SITE_REGISTRY: await onHost("npm config get registry", checkout),
     });

@@ -10,24 +10,12 @@ export interface SlowTests {
  * `npm run test:full` always run them. Model tests and the simulator do not belong here: shorten those instead.
  */
 export const SLOW_TESTS: readonly SlowTests[] = [
-  // CI always upgrades from the oldest and the two newest releases, and opens the directories and backups of all.
-  {
-    files: "test/upgrade/rolling/{c8c11993,7e4ced9c,24583581}.test.ts",
-    packages: ["cluster", "engine", "raft", "raftlog", "proto"],
-  },
-  { files: "test/upgrade/{batched-reads,large-last,resumed-reads,same-results}.test.ts", packages: ["query"] },
+  // CI always upgrades from the previous release, and opens the directories and backups of all.
+  { files: "test/upgrade/same-results.test.ts", packages: ["query"] },
   { files: "test/upgrade/manuals.test.ts", packages: ["sql", "session"] },
-  {
-    files: "test/upgrade/{addresses,disks,fence,placement,replica-marks,series,size-splits}.test.ts",
-    packages: ["cluster", "raft"],
-  },
-  {
-    files: "test/upgrade/{compression,sync-changes,synced-target}.test.ts",
-    packages: ["rpc", "sync-client", "sync-server"],
-  },
-  { files: "test/upgrade/senders.test.ts", packages: ["ingest", "influxql"] },
+  { files: "test/upgrade/{addresses,disks,stored-clusters}.test.ts", packages: ["cluster", "raft"] },
+  { files: "test/upgrade/{sync-changes,synced-target}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
   { files: "test/upgrade/csv-imports.test.ts", packages: ["bulk"] },
-  { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },
   { files: "test/upgrade/operator-commands.test.ts", packages: ["proto", "server"] },
 
@@ -37,10 +25,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["session", "program", "rpc", "certs"],
   },
   { files: "test/e2e/access/certificate-expiry.test.ts", packages: ["rpc", "certs", "server"] },
-  {
-    files: "test/{e2e/operations/open-file-limit,upgrade/open-files}.test.ts",
-    packages: ["rpc", "http", "cluster", "server"],
-  },
+  { files: "test/e2e/operations/open-file-limit.test.ts", packages: ["rpc", "http", "cluster", "server"] },
   { files: "packages/testkit/test/alert-blind-spots.long.test.ts", packages: ["session"] },
   { files: "packages/testkit/test/alert-delivery.long.test.ts", packages: ["session"] },
   { files: "test/e2e/alerts/add-receiver.test.ts", packages: ["cli", "common", "server", "session"] },

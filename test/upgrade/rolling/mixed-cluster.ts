@@ -16,15 +16,14 @@ import { Hosts, rowsOfHosts } from "../support/hosts.ts";
 import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
 import { Pace } from "../support/pace.ts";
-import { nodesOfRelease, SEEDS } from "../support/released-nodes.ts";
+import { hasSwitchedTo, nodesOfRelease, SEEDS } from "../support/released-nodes.ts";
 import { type Client, ReleasedPrograms } from "../support/released-programs.ts";
-import type { Release } from "../support/releases.ts";
+import { PREVIOUS } from "../support/releases.ts";
 import { Sensors } from "../support/sensors.ts";
 
-/** Three nodes of a release, under load from both its client library and the current one. */
+/** Three nodes of the previous release, under load from both its client library and the current one. */
 export class MixedCluster {
-  readonly release: Release;
-  /** The nodes also receive line protocol and MQTT, which needs release 0.4.0 or later. */
+  /** The nodes also receive line protocol and MQTT. */
   readonly hasSensors: boolean;
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   readonly nodes: NodeProcess[] = [];
@@ -32,7 +31,7 @@ export class MixedCluster {
   readonly hosts = new Hosts();
   /** Stops the programs that run beside the cluster across several tests. */
   readonly beforeEnd: (() => unknown)[] = [];
-  readonly #programs: ReleasedPrograms;
+  readonly #programs = new ReleasedPrograms(PREVIOUS.commit);
   readonly #pace = new Pace();
   readonly #report: string[] = [];
   readonly #beginMs = performance.now();
@@ -40,10 +39,8 @@ export class MixedCluster {
   #sensors: readonly Sensors[] = [];
   #joining: NodeProcess | undefined;
 
-  constructor(version: string, { hasSensors = false } = {}) {
+  constructor({ hasSensors = false } = {}) {
     this.hasSensors = hasSensors;
-    this.#programs = new ReleasedPrograms(version);
-    this.release = this.#programs.release;
   }
 
   releasedClient(): Promise<Client> {
@@ -136,7 +133,7 @@ export class MixedCluster {
     await caughtUp(this.addresses);
     await this.#sensorsProgress();
     this.#pace.isClusterChanging = false;
-    const program = by === "today" ? "today" : this.release.number;
+    const program = by === "today" ? "today" : PREVIOUS.number;
     this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
   }
 
@@ -145,15 +142,13 @@ export class MixedCluster {
     const released = this.seeds.slice(0, count).filter(({ version }) => version === "released");
     for (const node of released) await this.replace(node, "today");
     const isLast = count === SEEDS && released.length > 0;
-    if (isLast && this.release.clusterVersion < NEWEST_CLUSTER_VERSION) await this.finishesUpgrade();
+    if (isLast && PREVIOUS.clusterVersion < NEWEST_CLUSTER_VERSION) await this.finishesUpgrade();
   }
 
   /** Waits, with the loads at full rate, until the cluster has switched to the newest cluster version. */
   async finishesUpgrade(): Promise<void> {
     this.#pace.isClusterChanging = true;
-    await eventually("the cluster uses what is new", () =>
-      this.nodes.some((node) => node.output.includes("newer version of the cluster")),
-    );
+    await eventually("the cluster uses what is new", () => hasSwitchedTo(NEWEST_CLUSTER_VERSION, this.nodes));
     await this.#sensorsProgress();
     this.#pace.isClusterChanging = false;
   }
@@ -163,7 +158,7 @@ export class MixedCluster {
     const asked = await Promise.all(
       this.nodes.map(async (node) => ({ node, session: await connectPinned(node.rpc, HANG_LIMIT_MS) })),
     );
-    const { differences, answers } = await compareNodes(step, asked, this.release);
+    const { differences, answers } = await compareNodes(step, asked);
     await Promise.all(asked.map(({ session }) => session.close()));
     expect(differences.join("\n\n")).toBe("");
     this.say(`${answers} answers are the same at ${this.nodes.map((node) => node.version).join(", ")}`);

@@ -13,14 +13,12 @@ interface CaseContext {
 }
 
 /**
- * Checks one feature inside the rolling upgrade of a release. The cluster is under load and has other cases, so a case
+ * Checks one feature inside the rolling upgrade. The cluster is under load and has other cases, so a case
  * writes only to its own database, and undoes what it sets for the whole cluster.
  */
 export interface UpgradeCase {
   /** Selects the case: `npm run test:upgrade -- rolling -t "case NAME"`. */
   readonly name: string;
-  /** Such as "0.4.0". */
-  readonly release: string;
   /** How many of the three nodes are upgraded during `whileMixed`. Default: 1. */
   readonly upgradedNodes?: 1 | 2;
   /** Runs while all nodes run the release. */

@@ -31,7 +31,6 @@ export interface Outcome {
   readonly properties: string;
   /** Without hints. */
   readonly notes: readonly string[];
-  readonly hasHint?: boolean;
   readonly rows: readonly (readonly Cell[])[];
 }
 
@@ -94,8 +93,7 @@ async function runSql(session: Session, sql: string): Promise<Outcome> {
     // Hints depend on a time limit, and change between releases.
     const notes = result.notes.filter((note) => !note.startsWith("hint: "));
     const properties = JSON.stringify({ hasTime, descending, operation });
-    const hasHint = notes.length < result.notes.length;
-    return { columns: columns.map(({ name, type }) => `${name} ${type}`), properties, notes, hasHint, rows };
+    return { columns: columns.map(({ name, type }) => `${name} ${type}`), properties, notes, rows };
   } catch (error) {
     return failure(asRingtideError(error));
   }

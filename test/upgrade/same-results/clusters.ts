@@ -12,6 +12,7 @@ import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { portsFor } from "../../support/ports.ts";
 import { nodesOfRelease } from "../support/released-nodes.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
+import { PREVIOUS } from "../support/releases.ts";
 
 /**
  * With one replica per group, each node must serve the reads of its own groups. Fewer automatic compactions keep the
@@ -69,8 +70,8 @@ export class Clusters implements Writer {
     this.current = current;
   }
 
-  static async start(version: string): Promise<Clusters> {
-    const programs = new ReleasedPrograms(version);
+  static async start(): Promise<Clusters> {
+    const programs = new ReleasedPrograms(PREVIOUS.commit);
     onTestFinished(() => programs.remove());
     const [released, mixed, current] = await Promise.all([
       startCluster(programs, "released", "released"),
@@ -78,8 +79,8 @@ export class Clusters implements Writer {
       startCluster(programs, "today", "today"),
     ]);
     await Promise.all([
-      untilVersion(released, 5),
-      untilVersion(mixed, 5),
+      untilVersion(released, PREVIOUS.clusterVersion),
+      untilVersion(mixed, PREVIOUS.clusterVersion),
       untilVersion(current, NEWEST_CLUSTER_VERSION),
     ]);
     return new Clusters(released, mixed, current);

@@ -14,8 +14,6 @@ interface Comparison {
   readonly actual: Outcome;
   /** The outcome in the current cluster. */
   readonly upgraded: Outcome;
-  /** The release's outcome for `shortenAges` of the query. */
-  readonly withShorterAges: Outcome;
   readonly difference: Difference;
   readonly coordinator: "released" | "mixed" | "current";
   readonly hasEqualFiles: boolean;
@@ -105,123 +103,26 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
   return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
 }
 
-/** True for a maximum or an integral whose series are all inside `locf`. */
-function isOverTime(column = ""): boolean {
-  return /^(?:max_value|integral)\([^a-z]*\) [A-Z]/.test(column.replaceAll(/locf\([^)]*\)/g, ""));
-}
-
-/**
- * The release counts a value at the moment of its expiry, if another series has a point there. With a maximum age that is
- * one tick shorter, it does not. An age of 0 is refused, and the ages in WHERE have kept their meaning.
- */
-export function shortenAges(text: string): string {
-  return text.replaceAll(/(?<=locf\(\w+, )\d+(?=.* FROM )/g, (ticks) =>
-    ticks === "1" ? ticks : `${BigInt(ticks) - 1n}`,
-  );
-}
-
-/**
- * The other columns of such a query must be equal. A maximum cannot fall below the release's result with shorter ages.
- * The first cell of a row is its time.
- */
-function differsOnlyInLocfOverTime({ query, expected, actual, withShorterAges, coordinator }: Comparison): boolean {
-  const columns = ["", ...expected.columns];
-  if (coordinator === "released" || !columns.some(isOverTime)) return false;
-  const otherCells = (row: readonly Cell[]): readonly Cell[] => row.filter((_, at) => !isOverTime(columns[at]));
-  // A tag set whose points all precede the range now has rows, in which the other columns are empty.
-  const keyCount = query.text.endsWith("TAGS()") ? 0 : 1;
-  const setOf = (row: readonly Cell[]): string => row.slice(1, 1 + keyCount).join();
-  const sets = new Set(expected.rows.map(setOf));
-  const isEmpty = (cell: Cell, at: number): boolean =>
-    at <= keyCount || isOverTime(columns[at]) || columns[at]?.startsWith("__endTime") === true || Number(cell) === 0;
-  const rows = actual.rows.filter(
-    (row) => !query.text.includes("ALIGN BY TAGS") || sets.has(setOf(row)) || !row.every(isEmpty),
-  );
-  const lowersMaximumOf = (outcome: Outcome): boolean =>
-    outcome.error !== undefined ||
-    outcome.rows.some((cells, row) =>
-      cells.some(
-        (cell, at) =>
-          cell !== null && columns[at]?.startsWith("max_value") && Number(rows[row]?.[at] ?? -Infinity) < Number(cell),
-      ),
-    );
-  if (lowersMaximumOf(expected) && lowersMaximumOf(withShorterAges)) return false;
-  const reference = { ...expected, rows: expected.rows.map(otherCells) };
-  return firstDifference(query, reference, { ...actual, rows: rows.map(otherCells) }) === undefined;
-}
-
-/** The release omits this note if the result has a hint. */
-function addsNoteBesideHint({ query, expected, actual, coordinator }: Comparison): boolean {
-  if (coordinator === "released" || expected.hasHint !== true) return false;
-  const notes = actual.notes.filter((note) => !note.includes("has no tags in its path"));
-  return firstDifference(query, expected, { ...actual, notes }) === undefined;
-}
-
-const ROUNDING = "rounded integers beyond ±2^53";
-
-/** The release rounds silently. */
-function reportsRounding({ query, expected, actual, coordinator }: Comparison): boolean {
-  if (coordinator === "released") return false;
-  // The release refuses all mixed numbers to IoTDB clients. They are now refused only if they would be rounded.
-  if (expected.error !== undefined)
-    return MIXED_NUMBERS.test(expected.error.message) && actual.error?.message.includes(ROUNDING) === true;
-  const notes = actual.notes.filter((note) => !note.startsWith(ROUNDING));
-  return notes.length < actual.notes.length && firstDifference(query, expected, { ...actual, notes }) === undefined;
-}
-
 /** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
 const REFUSALS = ["SQL_SYNTAX", "SQL_SEMANTIC", "UNSUPPORTED"];
-
-/** The release refuses this only to IoTDB clients, whose errors have other codes. */
-const MIXED_NUMBERS = /ALIGN BY DEVICE: .* is (?:INT32|INT64|FLOAT|DOUBLE), but .* is (?:INT32|INT64|FLOAT|DOUBLE)$/s;
 
 /**
  * A mixed cluster may refuse it with another code, because it checks versions before it plans. After the upgrade, it must
  * work or have the release's code again.
  */
 function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Comparison): boolean {
-  const isRefused = REFUSALS.includes(expected.error?.code ?? "") || MIXED_NUMBERS.test(expected.error?.message ?? "");
+  const isRefused = REFUSALS.includes(expected.error?.code ?? "");
   if (coordinator === "released" || !isRefused) return false;
   if (upgraded.error !== undefined && upgraded.error.code !== expected.error?.code) return false;
   if (actual.error === undefined) return firstDifference(query, upgraded, actual) === undefined;
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
 
-/** Reads now skip some blocks that late rows overlap, and cache other statistics than the release. */
-function decodesOtherBlocks({ expected, actual, difference }: Comparison): boolean {
-  const [before, now] = [blocksOf(expected), blocksOf(actual)];
-  return difference.part === "blocks" && before.read + before.skipped === now.read + now.skipped;
-}
-
-/** A large fleet is now read by tag set or by device, which needs no merge by time. The release did so only if memory ran out. */
-function explainsStreamedFleet({ query, expected, actual, coordinator }: Comparison): boolean {
-  const merges = ({ rows }: Outcome): boolean => rows.some(([, step]) => step === "merge by time");
-  if (coordinator === "released" || !/^EXPLAIN .*\b(?:TAGS\(|LEVEL\b)/s.test(query.text)) return false;
-  return merges(expected) && !merges(actual);
-}
-
-/** The release counts a group once for each request to it. */
-function countsGroupsOnce({ query, expected, actual, coordinator }: Comparison): boolean {
-  const placeOf = ({ rows }: Outcome): Cell => rows.find(([, step]) => step === "scan")?.[2] ?? null;
-  const groupsOf = (outcome: Outcome): number => Number(/\d+/.exec(String(placeOf(outcome)))?.[0]);
-  if (coordinator === "released" || !query.text.startsWith("EXPLAIN") || groupsOf(actual) >= groupsOf(expected))
-    return false;
-  const rows = expected.rows.map((row) => row.map((cell) => (cell === placeOf(expected) ? placeOf(actual) : cell)));
-  const rest = firstDifference(query, { ...expected, rows }, actual);
-  return rest === undefined || rest.part === "blocks";
-}
-
-/** The permitted differences. The first four are changes that CHANGELOG.md lists. */
+/** The permitted differences. Add a deliberate change of results here, and remove it after the next release. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": isNewlyAccepted,
-  "a hint no longer hides a note": addsNoteBesideHint,
-  "a rounded integer is reported": reportsRounding,
-  "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
-  "other blocks of the same range are decoded": decodesOtherBlocks,
-  "EXPLAIN counts each group once": countsGroupsOnce,
-  "the plan streams a fleet": explainsStreamedFleet,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Session, Tablet } from "@ringtide/client";
 import { amount } from "@ringtide/testkit/testing";
-import { rowsWithRetries } from "./load.ts";
+import { strongRows } from "./load.ts";
 import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
@@ -18,7 +18,7 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 
 const ROWS = DEVICES.flatMap(({ number, path }) => TIMES.map((time) => [time, path, v(number, time), w(number, time)]));
 
-/** Statements that every release supports, and their rows. */
+/** Statements and their rows. */
 const QUERIES: readonly (readonly [sql: string, rows: readonly (readonly unknown[])[]])[] = [
   ["SELECT v, w FROM root.fleet.* ALIGN BY DEVICE", ROWS],
   ["SELECT v, w FROM root.fleet.* WHERE v > 802 ALIGN BY DEVICE", ROWS.filter(([, , value]) => Number(value) > 802)],
@@ -98,7 +98,7 @@ export class Fleet {
 
   async #ask(who: string, session: Session, [sql, expected]: (typeof QUERIES)[number]): Promise<void> {
     try {
-      const rows = (await rowsWithRetries(session, sql)).map(({ time, values }) => [time, ...values].map(plain));
+      const rows = (await strongRows(session, sql)).map(({ time, values }) => [time, ...values].map(plain));
       if (!isDeepStrictEqual(rows, expected)) this.failures.push(`${who}: ${sql}: ${JSON.stringify(rows)}`);
       this.answers++;
     } catch (error) {

@@ -1,7 +1,7 @@
 import { connect, type Session } from "@ringtide/client";
 import { amount } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
-import { rowsWithRetries } from "./load.ts";
+import { strongRows } from "./load.ts";
 import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
@@ -81,7 +81,7 @@ export class Hosts {
 export async function rowsOfHosts(address: string, path = HOSTS): Promise<readonly number[]> {
   const session = await connect({ addresses: [address] });
   try {
-    const rows = await rowsWithRetries(session, `SELECT id, state FROM ${path}.* ALIGN BY DEVICE`);
+    const rows = await strongRows(session, `SELECT id, state FROM ${path}.* ALIGN BY DEVICE`);
     const misplaced = rows.filter(({ time, values: [device, id, state] }) => {
       const number = Number(id) - Number(time) * ID_STEP;
       return device !== `${path}.h${number}` || state !== `state ${Number(time) % 3}`;

@@ -20,7 +20,7 @@ async function write(node: NodeProcess, lines: readonly string[]): Promise<void>
   expect(await send()).toBe("204 ");
 }
 
-/** Writes through the only upgraded node, and reads the rows at every node. */
+/** Writes through an upgraded node, and reads the rows at every node. */
 export async function linesAreWritten(
   upgraded: NodeProcess,
   { nodes, hasSensors }: { readonly nodes: readonly NodeProcess[]; readonly hasSensors: boolean },
@@ -45,7 +45,6 @@ export async function linesAreWritten(
       await session.close();
     }
   }
-  // Released nodes send no counters.
   const { protocols } = await operate<ProtocolsReport>(parseAddress(upgraded.rpc), { do: "protocols" });
   expect(protocols.map(({ protocol }) => protocol)).toEqual(hasSensors ? ["line", "mqtt"] : ["line"]);
 }

@@ -1,16 +1,14 @@
 import type { Row, Session } from "@ringtide/client";
-import { amount, letTimePass } from "@ringtide/testkit/testing";
+import { amount } from "@ringtide/testkit/testing";
 import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
 const ROWS = 20;
 /**
- * The pause between rounds and between reads. A row without a time is stamped by a millisecond clock, and cluster
- * versions before 2 may give two close rows the same time. The short run pauses longer, to leave CPU time for the
- * elections that it waits for.
+ * The pause between rounds and between reads. The short run pauses longer, to leave CPU time for the elections that it
+ * waits for.
  */
 const APART_MS = amount(100, 3);
-const ATTEMPTS = 5;
 
 /**
  * Writes and reads concurrently. Each round writes the next 20 rows (19 in one tablet, the last alone), a point with
@@ -78,7 +76,7 @@ export class Load {
   }
 
   async #first(sql: string): Promise<readonly unknown[]> {
-    const [row] = await rowsWithRetries(this.#session, sql);
+    const [row] = await strongRows(this.#session, sql);
     return row?.values.map(Number) ?? [];
   }
 
@@ -125,16 +123,8 @@ export class Load {
   }
 }
 
-/** Retries, because 0.1.0 nodes abort running queries when they stop. */
-export async function rowsWithRetries(session: Session, sql: string): Promise<Row[]> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await (await session.execute(sql, { consistency: "strong" })).toArray();
-    } catch (error) {
-      if ((error as { code?: string }).code !== "NET_CLOSED" || attempt === ATTEMPTS) throw error;
-      await letTimePass(APART_MS);
-    }
-  }
+export async function strongRows(session: Session, sql: string): Promise<Row[]> {
+  return (await session.execute(sql, { consistency: "strong" })).toArray();
 }
 
 const valueOfRow = (row: number): number => row * 3 + 0.5;

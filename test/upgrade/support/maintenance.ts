@@ -16,26 +16,6 @@ async function outcomeOf({ rpc }: NodeProcess, sql: string): Promise<string> {
   }
 }
 
-/** `node` must be current, node 2 must run a release before 0.3.0, and `root.iotdb` must be a storage group. */
-export async function refusesNewMaintenance(node: NodeProcess): Promise<void> {
-  for (const sql of [
-    "SET SYSTEM TO READONLY",
-    "SET TTL TO root.iotdb.early INF",
-    "SET TTL TO root.** INF",
-    "CREATE DATABASE root.settings WITH DATA_REGION_GROUP_NUM=2",
-    "ALTER DATABASE root.iotdb WITH DATA_REGION_GROUP_NUM=2",
-  ])
-    expect(await outcomeOf(node, sql), sql).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
-  for (const sql of [
-    "SET SYSTEM TO WRITABLE",
-    "UNSET TTL TO root.iotdb.**",
-    "SHOW CLUSTER",
-    "SHOW REGIONS",
-    "SHOW QUERIES",
-  ])
-    expect(await outcomeOf(node, sql), sql).toBe("");
-}
-
 /** All nodes must be current, and no client may be writing. */
 export async function becomesReadOnly(one: NodeProcess, other: NodeProcess): Promise<void> {
   const insert = "INSERT INTO root.iotdb.writable(time, s) VALUES (1, 1)";

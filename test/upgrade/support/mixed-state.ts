@@ -4,7 +4,7 @@ import type { NodeProcess, Version } from "../../robustness/support/node-process
 import { caughtUp } from "../../support/cluster.ts";
 import { type Correction, MIXED_CASES, type MixedCase } from "../mixed-cases.ts";
 import { answerOf } from "./answers.ts";
-import { isBefore, type Release } from "./releases.ts";
+import { isBefore, PREVIOUS } from "./releases.ts";
 
 interface Asked {
   readonly node: NodeProcess;
@@ -26,9 +26,9 @@ interface Seen {
 }
 
 /** Runs each case on every node. Returns the differences that are not allowed, and the number of results compared. */
-export async function compareNodes(step: string, asked: readonly Asked[], release: Release) {
+export async function compareNodes(step: string, asked: readonly Asked[]) {
   const isMixed = asked.some(({ node }) => node.version === "released");
-  const cases = MIXED_CASES.filter(({ needs }) => !(isMixed && needs !== undefined && isBefore(release, needs)));
+  const cases = MIXED_CASES.filter(({ needs }) => !(isMixed && needs !== undefined && isBefore(PREVIOUS, needs)));
   // In a short run, only one node of each version writes. All nodes read.
   const writers = isFull ? asked : Array.from(new Map(asked.map((at) => [at.node.version, at])).values());
   const written = await Promise.all(
@@ -37,7 +37,7 @@ export async function compareNodes(step: string, asked: readonly Asked[], releas
   await caughtUp(asked.map(({ node }) => node.rpc));
   const seen = await Promise.all(cases.map((one, c) => readEverywhere(one, written[c] ?? [], asked)));
   return {
-    differences: cases.flatMap((one, c) => differencesOf(one, seen[c] ?? [], release)),
+    differences: cases.flatMap((one, c) => differencesOf(one, seen[c] ?? [])),
     answers: cases.reduce((sum, { read }, c) => sum + read.length * (seen[c]?.length ?? 0), 0),
   };
 }
@@ -73,9 +73,10 @@ function codeOf(error: unknown): string {
   throw error;
 }
 
-function differencesOf(one: MixedCase, seen: readonly Seen[], release: Release): string[] {
+function differencesOf(one: MixedCase, seen: readonly Seen[]): string[] {
   const { name, writesCorrected, answersCorrected } = one;
-  const lacks = (correction: Correction | undefined) => correction !== undefined && isBefore(release, correction.since);
+  const lacks = (correction: Correction | undefined) =>
+    correction !== undefined && isBefore(PREVIOUS, correction.since);
   const alike = Map.groupBy(seen, ({ writer, reader }) =>
     [lacks(writesCorrected) ? writer : "", lacks(answersCorrected) ? reader : ""].join(" "),
   );

@@ -51,3 +51,10 @@ export async function releasedNodes(version: string, count = SEEDS): Promise<Rel
   onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.kill()))));
   return { programs, home, nodes };
 }
+
+/** Whether one of the nodes has switched the cluster to this cluster version since it last started. */
+export function hasSwitchedTo(version: number, nodes: readonly NodeProcess[]): boolean {
+  return nodes.some(({ output }) =>
+    output.includes(`"version":${version},"message":"switched to a newer version of the cluster`),
+  );
+}

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
 import { Publisher } from "../../support/mqtt-publisher.ts";
-import { rowsWithRetries } from "./load.ts";
+import { strongRows } from "./load.ts";
 import type { Pace } from "./pace.ts";
 
 const START_MS = 1_700_000_000_000;
@@ -193,13 +193,13 @@ export class Sensors {
     try {
       const until = START_MS + attempts.length;
       const sql = `SELECT ${FIELDS.join()} FROM ${devicePath("*")} WHERE time < ${until} ALIGN BY DEVICE`;
-      const stored = (await rowsWithRetries(session, sql)).map(({ time, values }) => [time, ...values].join());
+      const stored = (await strongRows(session, sql)).map(({ time, values }) => [time, ...values].join());
       const written = attempts
         .flatMap((_, round) => rowsOfRound(round))
         .map(({ device, time, fields }) => [time, devicePath(device), ...FIELDS.map((_, i) => fields[i]?.[1])].join());
       expect(stored.sort(), `the rows of ${name} at ${address}`).toEqual(written.sort());
 
-      const markers = await rowsWithRetries(session, `SELECT round FROM ${markerPath}`);
+      const markers = await strongRows(session, `SELECT round FROM ${markerPath}`);
       const byRound = Map.groupBy(markers, ({ values }) => values[0]);
       const lostOrDoubled = attempts
         .map((sent, round) => ({ round, sent, stored: byRound.get(round)?.length ?? 0 }))

@@ -43,12 +43,6 @@ export class SyncPartner {
     return new SyncPartner(state, node, theirs);
   }
 
-  /** Checks that both sync clients report being rejected, as they must while a member runs a release before 0.3.0. */
-  async isRefused(): Promise<void> {
-    for (const sender of this.#senders)
-      await this.#until("the sender is refused", async () => sender.err.includes("have this version"));
-  }
-
   /** Waits until each cluster has the other's rows as of this call. The sync clients are not restarted. */
   async hasAll(devices: readonly string[]): Promise<void> {
     const here = this.#state.nodes[0]?.rpc ?? "";

@@ -1,6 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError } from "@ringtide/common";
-import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 
@@ -17,38 +16,11 @@ export async function at<T>(address: string, use: (session: Session) => Promise<
   }
 }
 
-/** Creates the series that the other functions use. Nodes of every release accept it. */
+/** Creates the series that the other functions use. */
 export function createUntagged(address: string): Promise<void> {
   return at(address, async (session) => {
     await session.execute(`CREATE ALIGNED TIMESERIES ${DEVICE}(s DOUBLE MAX_POINT_NUMBER=2)`);
     await session.execute(`INSERT INTO ${DEVICE}(time, s) ALIGNED VALUES (1, 1)`);
-  });
-}
-
-/** `address` must be a current node, and node 2 must run a release before 0.3.0. */
-export function tagsAreRefused(address: string): Promise<void> {
-  return at(address, async (session) => {
-    const searches = ["SHOW TIMESERIES WHERE hall = 7", `SELECT sum(s) FROM ${DEVICE} GROUP BY TAGS(hall)`];
-    for (const sql of [ALTER, `CREATE TIMESERIES ${DEVICE}.t DOUBLE TAGS(hall=8)`, ...searches])
-      await expect(session.execute(sql)).rejects.toMatchObject({
-        code: "UNSUPPORTED",
-        message: expect.stringMatching(/node 2 (runs 0\.[12]\.0|does not answer)/),
-      });
-  });
-}
-
-const BY_TAG = `SELECT sum(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
-const BY_WORDS = "SHOW TIMESERIES WHERE TIMESERIES CONTAINS ALL ('tagged', 'd')";
-
-/** `address` must be a current node, and node 2 must run 0.3.0 or an earlier release. */
-export function tagQueriesAreRefused(address: string): Promise<void> {
-  return at(address, async (session) => {
-    const body = `SELECT s INTO root.tagged.copy(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
-    for (const sql of [BY_TAG, "SHOW TAG KEYS", BY_WORDS, body, `CREATE CQ tagged RESAMPLE EVERY 1h BEGIN ${body} END`])
-      await expect(session.execute(sql)).rejects.toMatchObject({
-        code: "UNSUPPORTED",
-        message: expect.stringMatching(/once all nodes have version/),
-      });
   });
 }
 
@@ -58,7 +30,6 @@ async function firstColumn(session: Session, sql: string): Promise<unknown[]> {
   return found;
 }
 
-/** `address` must be a current node. Replicas of 0.2.0 and later can list the series of one level. */
 export function childSeriesAreListed(address: string): Promise<void> {
   return at(address, async (session) => {
     expect(await firstColumn(session, `SHOW CHILD TIMESERIES ${DEVICE}`)).toEqual([`${DEVICE}.s`]);
@@ -75,16 +46,11 @@ export async function wordsAreFound(addresses: readonly string[]): Promise<void>
     expect(await at(address, (session) => firstColumn(session, sql))).toEqual([`${DEVICE}.s`]);
 }
 
-/** Once all nodes support tags, adds a tag and an alias to the existing series, and uses them through each node. */
+/** Adds a tag and an alias to the existing series, and uses them through each node. */
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
     await at(address, async (session) => {
-      await eventually("the node knows tags", () =>
-        session.execute(ALTER).then(
-          () => true,
-          (error: unknown) => (asRingtideError(error).code === "UNSUPPORTED" ? false : Promise.reject(error)),
-        ),
-      );
+      await session.execute(ALTER);
       await session.execute(`INSERT INTO ${DEVICE}(time, heat) VALUES (2, 2)`);
     });
   await tagsAreFound(addresses);

@@ -18,13 +18,6 @@ async function ask(address: string, sql: string): Promise<unknown> {
   }
 }
 
-/** `address` must be a current node, and node 2 must run a release before 0.3.0. */
-export async function templatesAreRefused(address: string): Promise<void> {
-  expect(await ask(address, CREATE)).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
-  expect(await ask(address, "SHOW SCHEMA TEMPLATES")).toEqual([]);
-}
-
-/** All nodes must support templates. */
 export async function setTemplate(address: string): Promise<void> {
   for (const sql of [CREATE, "SET SCHEMA TEMPLATE upgraded TO root.fleet"]) expect(await ask(address, sql)).toEqual([]);
 }

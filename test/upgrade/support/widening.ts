@@ -6,14 +6,13 @@ import { at } from "./tags.ts";
 /** Enough devices that released and upgraded nodes lead some. */
 const DEVICES = 8;
 
-export async function valuesOf(session: Session, sql: string): Promise<unknown[]> {
+async function valuesOf(session: Session, sql: string): Promise<unknown[]> {
   const rows = await (await session.execute(sql, { consistency: "strong" })).toArray();
   return rows.flatMap(({ values }) => values);
 }
 
 /**
- * Widens integers beside FLOAT series through one node, while writers of both client libraries are open. Only upgraded
- * nodes know `formerFloats` in a leader's report, and `widenings` in the response to an insert.
+ * Widens integer and FLOAT series through one node, while writers of both client libraries are open.
  */
 export async function widenUnderWriters(cluster: MixedCluster, address: string, top: string): Promise<void> {
   const devices = Array.from({ length: DEVICES }, (_, i) => `${top}.d${i}`);
@@ -25,7 +24,7 @@ export async function widenUnderWriters(cluster: MixedCluster, address: string, 
   const write = async (): Promise<void> => {
     for (const writer of writers) {
       time++;
-      for (const device of devices) await writer.write(device, time, { i: time, f: 0.1 });
+      for (const device of devices) await writer.write(device, time, { i: time, f: 0.5 });
       await writer.flush();
     }
   };
@@ -33,15 +32,14 @@ export async function widenUnderWriters(cluster: MixedCluster, address: string, 
     await at(address, async (session) => {
       for (const device of devices) await session.execute(`CREATE ALIGNED TIMESERIES ${device}(i INT32, f FLOAT)`);
       await write();
-      // The repetition must not take the former integers for former FLOAT series, and go on to widen `f`.
-      for (let run = 0; run < 2; run++)
-        expect((await session.execute(`ALTER TIMESERIES ${top}.*.* SET DATA TYPE DOUBLE`)).affected).toBe(DEVICES);
+      for (const name of ["i", "f"])
+        expect((await session.execute(`ALTER TIMESERIES ${top}.*.${name} SET DATA TYPE DOUBLE`)).affected).toBe(
+          DEVICES,
+        );
       await write();
       expect(errors).toEqual([]);
       for (const device of devices)
-        expect(await valuesOf(session, `SELECT i, f FROM ${device}`)).toEqual(
-          [1, 2, 3, 4].flatMap((i) => [i, Math.fround(0.1)]),
-        );
+        expect(await valuesOf(session, `SELECT i, f FROM ${device}`)).toEqual([1, 2, 3, 4].flatMap((i) => [i, 0.5]));
     });
   } finally {
     await Promise.all(sessions.map((session) => session.close()));
