@@ -18,9 +18,9 @@ it("the manual stays short", () => {
   expect(MANUAL.flatMap((page) => read(page).trim().split(/\s+/)).length).toBeLessThan(MAX_WORDS);
 });
 
-it("only the page on upgrading names earlier releases", () => {
+it("the manual names no release before the previous one", () => {
   // A release is also a value of the key hold_upgrade_at.
-  expect(pagesWith(/(?<!one of none, |[\d.])0\.[1-4]\.0(?!\.?\d)/)).toEqual(["docs/upgrading.md"]);
+  expect(pagesWith(/(?<!one of none, |0\.4\.0, |[\d.])0\.[1-5]\.0(?!\.?\d)/)).toEqual([]);
 });
 
 it("the commands of the manual name the files of the current version", () => {

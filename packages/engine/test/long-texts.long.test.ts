@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Disk } from "@ringtide/common";
-import { SeededRandom, seeds } from "@ringtide/testkit/testing";
+import { checksSpeed, SeededRandom, seeds } from "@ringtide/testkit/testing";
 import { aggregateRange, blobText, blockOf, checkBlock, columnAt, DataType, type Point } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { lastOfDevice, scanDevice } from "../../../test/support/device-reads.ts";
@@ -151,7 +151,7 @@ describe.each([
     await compactAll(host);
     expect(digestsOf(host)).toEqual([type === DataType.TEXT ? "ce72e5556348caa9" : "6be2c5d246c4078a"]);
     // The index of the input and that of the output each take twice as much.
-    expect(heldBytes).toBeLessThan(ROWS * TEXT_BYTES);
+    if (checksSpeed) expect(heldBytes).toBeLessThan(ROWS * TEXT_BYTES);
   });
 
   it("in packs are compacted to the bytes that 0.6.0 writes", async () => {

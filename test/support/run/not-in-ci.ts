@@ -96,7 +96,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "packages/backup/test/backup-faults.long.test.ts", packages: ["backup"] },
   {
     files: "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
-    packages: ["cluster", "engine"],
+    packages: ["cluster", "engine", "tsfile"],
   },
   {
     files: "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",

@@ -19,7 +19,7 @@ export interface ByAlias {
   readonly aliasesCount?: boolean | undefined;
 }
 
-export interface InsertOptions extends ByAlias {
+interface InsertOptions extends ByAlias {
   /** True if the devices that the insert creates are aligned. Ignored until all nodes support this. */
   readonly isAligned?: boolean;
   /** Lets fractions widen the INT64 series that blocks or a batch create. Ignored until all nodes support this. */
