@@ -40,12 +40,12 @@ export interface QueryCluster {
   isLocal?(group: GroupNumber): boolean;
   /** The subtrees that the query may read; it behaves as if no other series existed. If omitted, all are visible. */
   readonly visible?: readonly string[] | undefined;
-  /** Returns the storage groups that are visible to the query. */
-  storageGroups(): readonly string[];
+  /** Returns the storage groups that are visible to the query. Those not above, at or below `near` may be left out. */
+  storageGroups(near?: string): readonly string[];
   /** Returns the same as InfluxQL's databases: all, or the named one. */
   databases?(name: string | undefined): readonly PolicyDatabase[];
-  /** Returns the paths that have a TTL: at `now`, points before `from` are expired. If omitted, nothing expires. */
-  expired?(now: bigint): readonly Expired[];
+  /** Returns at least the TTLs that concern these patterns: points before `from` are expired. If omitted, none are. */
+  expired?(patterns: readonly string[]): readonly Expired[];
   /** Returns the TTL of a device's points, or undefined if they do not expire. */
   ttlMsOf?(device: string): number | undefined;
 }

@@ -104,8 +104,8 @@ export class ReadView {
     return visible === undefined ? all : all.flatMap((database) => visiblePartOf(database, visible) ?? []);
   }
 
-  expired(): readonly Expired[] {
-    return this.#parts.expired(["root"]);
+  expired(patterns: readonly string[]): readonly Expired[] {
+    return this.#parts.expired(patterns);
   }
 
   ttlMsOf(device: string): number | undefined {

@@ -1,16 +1,18 @@
 import {
   type Clock,
   Deadline,
+  FOREVER_MS,
   groupName,
   hasCode,
   isPrefixPath,
   type Logger,
+  nearestTtlPath,
   Pacer,
   type Precision,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
-  ttlFinder,
+  ttlAt,
   utf8Bytes,
 } from "@ringtide/common";
 import {
@@ -135,11 +137,14 @@ export class SyncedWrites {
   /** Finds each device's first visible timestamp. A storage group that is being deleted keeps its former TTLs. */
   visibleFrom(): (device: string) => bigint {
     const { metaState, time, options } = this.#parts;
-    const ttlMsOf = ttlFinder([...metaState.ttls, ...metaState.drops.flatMap(({ ttls = [] }) => ttls)]);
+    const { ttls: current, drops } = metaState;
+    const former = new Map(drops.flatMap(({ ttls = [] }) => ttls).map((ttl) => [ttl.path, ttl]));
+    const setAt = (path: string): Ttl | undefined => former.get(path) ?? ttlAt(current, path);
+    const paths = { has: (path: string): boolean => setAt(path) !== undefined };
     const nowMs = time.agreedMs;
     return (device) => {
-      const ttlMs = ttlMsOf(device);
-      if (ttlMs === undefined || nowMs === undefined) return MIN_TIME;
+      const ttlMs = setAt(nearestTtlPath(paths, device) ?? "")?.ttlMs ?? FOREVER_MS;
+      if (ttlMs === FOREVER_MS || nowMs === undefined) return MIN_TIME;
       const from = ticksOf(nowMs, options.precision) - BigInt(ttlMs) * TICKS_PER_MS[options.precision];
       return from > MIN_TIME ? from : MIN_TIME;
     };

@@ -213,7 +213,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
   ): ApplyOutcome {
     const { paths } = command;
     const groups = this.#storageGroups;
-    const uses = this.#templates.pathsOf(undefined).flatMap((path) => {
+    const uses = Array.from(new Set(paths.flatMap((path) => this.#templates.pathsNear(path)))).flatMap((path) => {
       const name = this.#templates.setOn(path)?.whole.name;
       return name === undefined ? [] : [{ name, path }];
     });

@@ -171,7 +171,7 @@ function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionSta
     if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
       throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
     if (kind !== "deleteStorageGroup") return pattern.loggedText;
-    const databases = cluster.storageGroups().filter((name) => pattern.matches(splitPath(name)));
+    const databases = cluster.storageGroups(pattern.prefixPath).filter((name) => pattern.matches(splitPath(name)));
     if (databases.length === 0) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${text} is not a database`);
     return databases;
   });

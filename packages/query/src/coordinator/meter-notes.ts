@@ -47,7 +47,8 @@ export function readingsAfterExpiry(
   const hasStart = ({ where, groupBy }: SelectStatement): boolean =>
     groupBy !== undefined || timeRangeOf(where, now).from > MIN_TIME;
   if (oldest.length === 0 || !levelsOf(select).some(hasStart)) return [];
-  const floorOf = nearestTtlFinder(cluster.expired?.(now).map(({ path, from }) => [path, from]) ?? []);
+  const expired = cluster.expired?.(oldest.map(({ device }) => device)) ?? [];
+  const floorOf = nearestTtlFinder(expired.map(({ path, from }) => [path, from]));
   return oldest.filter(({ device }) => (floorOf(device) ?? MIN_TIME) > MIN_TIME);
 }
 

@@ -198,7 +198,10 @@ export async function noteNothing(run: QueryRun, path: string, replies: readonly
 async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
   const { nodes, exactPrefix } = pattern;
   const exact = exactPrefix.slice(0, MAX_NODES);
-  const around = [...(await seriesAround(run, exact)), ...run.cluster.storageGroups().map(splitPath)];
+  // All databases matter only if the first name is wrong.
+  const near = run.cluster.storageGroups(exact.slice(0, 2).join(".") || "root");
+  const groups = near.length > 0 ? near : run.cluster.storageGroups();
+  const around = [...(await seriesAround(run, exact)), ...groups.map(splitPath)];
   const depth = Math.max(1, ...around.map((path) => agreeing(nodes, path)));
   const isBelow = depth < exact.length;
   if (depth === nodes.length && pattern.isExact) return undefined;

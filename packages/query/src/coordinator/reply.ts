@@ -72,6 +72,11 @@ export function plainFragment(
   };
 }
 
+/** Returns the patterns whose points a fragment may read. The notes on a missing path list series up to `root`. */
+function patternsWithPoints({ patterns, filterPatterns, operation, needsPoint }: FragmentRequest): readonly string[] {
+  return operation.kind === "listSeries" && needsPoint !== true ? [] : [...patterns, ...filterPatterns];
+}
+
 /** Owns one query's resources: its memory and the replies of the groups. `close` releases both. */
 export class QueryRun {
   readonly cluster: QueryCluster;
@@ -142,9 +147,8 @@ export class QueryRun {
 
   open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>, run: StreamingRun = this): GroupReply[] {
     const replies = [...fragments].map(([group, fragment]) => {
-      const { now } = this.options;
       const { visible } = this.cluster;
-      const expired = this.cluster.expired?.(now) ?? [];
+      const expired = this.cluster.expired?.(patternsWithPoints(fragment)) ?? [];
       const compact = this.cluster.isLocal?.(group) === true ? undefined : NEWEST_ENCODER_VERSION;
       const numbersSeries = this.answers.order !== undefined;
       const { countsBlocks } = this;

@@ -127,7 +127,9 @@ async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGen
   const { order, partialNamesInSelectOnly } = run.answers;
   const pattern = new PathPattern(path ?? "root");
   if (partialNamesInSelectOnly && pattern.hasPartialNames) return;
-  const groups = run.cluster.storageGroups().filter((group) => pattern.matchesPrefixOf(splitPath(group)));
+  const groups = run.cluster
+    .storageGroups(pattern.prefixPath)
+    .filter((group) => pattern.matchesPrefixOf(splitPath(group)));
   const sorted = groups.sort(comparePaths).map((group) => ({ path: group }));
   yield (order?.(sorted) ?? sorted).map((group) => [group.path]);
 }
@@ -142,7 +144,7 @@ async function showDevices(
   const { offset, limit, groupColumn, isDetailed = run.answers.showsDetails } = statement;
   const replies = await browse(run, statement, { kind: "listDevices", limit: maxRows(offset, limit) });
   const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
-  const groupOf = storageGroupsOf(run);
+  const groupOf = storageGroupsOf(run, statement.path?.text);
   const names = ["devices", ...(groupColumn === undefined ? [] : [groupColumn]), ...(isDetailed ? DEVICE_DETAILS : [])];
   const rowOf = ([device, isAligned, template = null]: KeyedRow): Row => {
     const details = [isAligned ?? "false", template];
@@ -166,7 +168,7 @@ async function showTimeseries(
   const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }), run.pacer);
   const inPlace = order === undefined ? listed : inOrder(listed, order);
   const found = isLatestFirst === true ? inLatestOrder(run, path?.text ?? "root", listed) : inPlace;
-  const groupOf = storageGroupsOf(run);
+  const groupOf = storageGroupsOf(run, path?.text);
   const extra = run.options.listsSettings ? STORED_SETTINGS : isDetailed ? DETAILS : undefined;
   const batches = eachOf(limitRows(found, offset, limit), (batch) => seriesRows(batch, groupOf, extra));
   return textResult(run, [...SERIES_COLUMNS, ...(extra?.names ?? [])], batches);
@@ -206,8 +208,8 @@ async function* eachOf<From, To>(items: AsyncIterable<From>, map: (item: From) =
 }
 
 /** Returns a function that finds the storage group of a path. It is fastest for paths in order. */
-function storageGroupsOf(run: QueryRun): (path: string) => string | null {
-  const groups = new Set(run.cluster.storageGroups());
+function storageGroupsOf(run: QueryRun, pattern = "root"): (path: string) => string | null {
+  const groups = new Set(run.cluster.storageGroups(new PathPattern(pattern).prefixPath));
   let last: string | undefined;
   return (path) => {
     if (last === undefined || path[last.length] !== "." || !path.startsWith(last))
@@ -255,7 +257,7 @@ async function* withNodeTypes(run: QueryRun, pattern: string, children: KeyedRow
     await browse(run, { path: { text: pattern } }, { kind: "listSeries", limit: undefined }),
   ))
     for (const [series] of some) note(series, "TIMESERIES");
-  for (const group of run.cluster.storageGroups()) note(group, "DATABASE");
+  for (const group of run.cluster.storageGroups(new PathPattern(pattern).prefixPath)) note(group, "DATABASE");
   for await (const some of children) yield some.map(([child]) => [child, types.get(child) ?? "INTERNAL"]);
 }
 
@@ -277,7 +279,9 @@ async function* childPaths(
   pattern: PathPattern,
   replies: readonly GroupReply[],
 ): AsyncGenerator<KeyedRow[]> {
-  const groups = run.cluster.storageGroups().flatMap((group) => childPath(pattern, splitPath(group)) ?? []);
+  const groups = run.cluster
+    .storageGroups(pattern.prefixPath)
+    .flatMap((group) => childPath(pattern, splitPath(group)) ?? []);
   const left = groups.sort(comparePaths).reverse();
   for await (const some of mergeByKey(replies)) {
     const rows: KeyedRow[] = [];
@@ -292,7 +296,7 @@ async function* childPaths(
 
 /** Counts the nodes at the level that match or have a match below them, including empty storage groups. */
 async function countNodes(run: QueryRun, pattern: PathPattern, level: number): Promise<number> {
-  const groups = run.cluster.storageGroups().map(splitPath);
+  const groups = run.cluster.storageGroups(pattern.prefixPath).map(splitPath);
   const withoutSeries = new Set(groups.flatMap((group) => nodeAt(pattern, group, level) ?? []));
   let count = 0;
   for await (const some of nodesWithSeries(run, pattern, level))
