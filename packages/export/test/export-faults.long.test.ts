@@ -315,7 +315,17 @@ describe("a collector", () => {
         Array.fromAsync(connection.serverStream("Rows", encodeMessage(OperateRequest, { json }), { timeoutMs: 5000 })),
       );
     };
-    const wanted = { task: id, feed, node: 1, group: 16, epoch: 0, fromSlot: 0, maxBytes: 1, has: [] };
+    const wanted = {
+      task: id,
+      feed,
+      node: 1,
+      group: 16,
+      epoch: 0,
+      fromSlot: 0,
+      maxBytes: 1,
+      has: [],
+      takesOverlaps: true,
+    };
     await expect(call(JSON.stringify({ ...wanted, token: "guess" }))).rejects.toMatchObject({
       code: "UNAUTHENTICATED",
     });

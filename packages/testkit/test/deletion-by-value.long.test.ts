@@ -295,8 +295,10 @@ it("finds rows that are blocks apart, and refuses more than 10,000 ranges", asyn
 });
 
 it.each(["= 1700000000000000500", "IN (0, 1700000000000000500)"])(
-  "warns that time %s is not in ticks",
+  "refuses time %s, which is not in ticks, and warns of it with a sign",
   async (test) => {
-    expect((await execute(`DELETE FROM root.v WHERE time ${test}`)).notes).toContain("integers count ms");
+    await expect(execute(`DELETE FROM root.v WHERE time ${test}`)).rejects.toThrow("looks like nanoseconds");
+    const signed = test.replace("17", "+17");
+    expect((await execute(`DELETE FROM root.v WHERE time ${signed}`)).notes).toContain("integers count ms");
   },
 );
