@@ -81,7 +81,8 @@ function parseTyped(sql: string, options: ParseOptions & ScanOptions): ParsedSta
 }
 
 function withHint(fault: Fault, joined: readonly IToken[]): Fault {
-  const name = joined.findLast(({ startOffset }) => startOffset <= fault.place.offset);
+  const { offset, length } = fault.place;
+  const name = joined.findLast(({ startOffset }) => startOffset < offset + Math.max(length, 1));
   if (name === undefined) return fault;
   return new Fault(fault.code, fault.place, `${fault.message}. ${hintOn(name)}`, fault.expected, fault.broken);
 }

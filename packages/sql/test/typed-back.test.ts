@@ -214,3 +214,7 @@ describe("a stored statement", () => {
     expect(errorOf(() => parse(query("root.a", "a&&b"), MS)).message).toContain("where the name 'a&&b' ends");
   });
 });
+
+it("says how it read a name inside an expression that fails", () => {
+  expect(errorOf(() => parse("SELECT a FROM root.d WHERE a<b&&b>0", MS)).message).toContain("'b&&b' was read as one");
+});
