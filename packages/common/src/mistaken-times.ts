@@ -83,7 +83,7 @@ export interface MistakenNumber {
 /** Returns undefined unless unsigned digits look like a time in another unit, or like a date without separators. */
 export function mistakeInNumber(digits: string, precision: Precision): MistakenNumber | undefined {
   if (digits.length < 4 || digits.length > 19 || !/^\d+$/.test(digits)) return undefined;
-  const own = UNITS.find(({ unit }) => unit === precision) ?? UNITS[1];
+  const own = unitOf(precision);
   const looksLikeDate = (dates: readonly string[], isCertain: boolean): MistakenNumber => ({
     message: `${digits} looks like a date, but a number counts ${own.name} since 1970: write ${dates.join(" or ")}`,
     isCertain,
@@ -106,9 +106,23 @@ export function mistakeInNumber(digits: string, precision: Precision): MistakenN
       isCertain: isRecent,
     };
   }
-  if (dates.length > 0) return looksLikeDate(dates, true);
+  // Rows that are counted from 0 in whole seconds reach 10012000 within three hours.
+  if (dates.length > 0) return looksLikeDate(dates, !/^\d{6}00$/.test(digits));
   const possible = datesOfShortNumber(digits);
   return possible.length === 0 ? undefined : looksLikeDate(possible, false);
+}
+
+function unitOf(precision: Precision): (typeof UNITS)[number] {
+  return UNITS.find(({ unit }) => unit === precision) ?? UNITS[1];
+}
+
+/**
+ * The number in `now() - 30` is probably meant as days or seconds. Returns why a deletion is refused, unless the ticks
+ * are whole hours, as in `now() - 86400000`.
+ */
+export function mistakeInSpan(ticks: number, precision: Precision): string | undefined {
+  if (ticks % (3_600_000 * Number(TICKS_PER_MS[precision])) === 0) return undefined;
+  return `${ticks} counts ${unitOf(precision).name}: add a unit, as in 30d, 30s or 30${precision}`;
 }
 
 /** Writes any timestamp for a statement. A plus sign says that a number is meant as ticks, whatever it looks like. */

@@ -42,3 +42,34 @@ it("takes a date for the start of its day where midnight is skipped", () => {
 it("does not repeat a password that looks like a date", () => {
   expect(errorOf(() => parse("CREATE USER ann 28-12-2026", CHECKED)).message).not.toContain("2026");
 });
+
+it.each([
+  "time < now() - 30",
+  "time < now()-2592000",
+  "time < now() - 30 * 86400",
+  "time < today() - 1.5",
+  "time > 2026-12-28 + 7",
+  "time < now() - 1h - 30",
+  "now() - time > 30",
+  "86400 < now() - time",
+])("deletes nothing by a duration without its unit: %s", (condition) => {
+  const deletion = `DELETE FROM root.p.d WHERE ${condition}`;
+  for (const sql of [deletion, `EXPLAIN ${deletion}`])
+    expect(errorOf(() => parse(sql, CHECKED)).message).toMatch(/counts milliseconds: add a unit, as in 30d/);
+  expect(parse(`SELECT v FROM root.p.d WHERE ${condition}`, CHECKED).kind).toBe("select");
+});
+
+it.each(["time < now() - 86400000", "time < now() - 30 * 86400000", "now() - time > 3600000", "time < now() - 30ms"])(
+  "deletes by a duration with a unit, or by whole hours in ticks: %s",
+  (condition) => {
+    const sql = `DELETE FROM root.p.d WHERE ${condition}`;
+    expect(tree(sql, CHECKED)).toEqual(tree(sql));
+  },
+);
+
+it("takes the round timestamps of rows that are counted from 0", () => {
+  for (const ticks of [10_012_000, 28_122_000, 10_011_900]) {
+    expect(parse(`INSERT INTO root.p.d(time, v) VALUES (${ticks}, 1)`, CHECKED).kind).toBe("insert");
+    expect(parse(`DELETE FROM root.p.d WHERE time > ${ticks}`, CHECKED).doubtfulTime).toContain("looks like a date");
+  }
+});

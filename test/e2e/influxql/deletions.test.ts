@@ -210,8 +210,17 @@ it("refuses a time that InfluxDB would read as nanoseconds in 1970", async () =>
     ["2027", "write 2027-01-01"],
     ["1780028800", "looks like seconds"],
     ["1780028800000 + 1h", "looks like milliseconds"],
+    ["(28-12-2026)", "write the date as 2026-12-28"],
+    ["28.12", "write the date with the year first"],
+    ["1780028800ms", "counts from 1970"],
+    ["-7d", "counts from 1970"],
+    ["7d", "counts from 1970"],
+    ["0 AND time < now() - 30", "counts nanoseconds: add a unit"],
+    ["0 AND time < now() - 30 * 86400 - 1h", "counts nanoseconds: add a unit"],
   ])
     expect((await own.ask(`DELETE FROM m WHERE time > ${time}`)).text).toContain(advice);
+  for (const range of ["time < 7d", "time >= 1h AND time < 2h", "time > '2026-06-01' - 1"])
+    await remove(`DELETE FROM m WHERE ${range}`, own.database);
   expect(await own.rows("SELECT v FROM m")).toHaveLength(1);
   await remove("DELETE FROM m WHERE time >= 1780028800s", own.database);
   expect(await own.rows("SELECT v FROM m")).toEqual([]);

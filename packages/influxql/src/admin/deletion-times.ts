@@ -1,37 +1,71 @@
 /* InfluxDB reads `time > 2026-12-28` and `time > 1780028800` as nanoseconds in 1970, and deletes everything. */
 
-import { mistakeInNumber } from "@ringtide/common";
+import { endOf1970, mistakeInNumber, mistakeInSpan } from "@ringtide/common";
 import { mistakeInArithmetic } from "@ringtide/sql";
-import type { Expression } from "../ast.ts";
+import type { Binary, Expression } from "../ast.ts";
 import { type Clock, folded } from "../select/constants.ts";
 import { invalid } from "../select/errors.ts";
-import { isTime } from "../select/time-range.ts";
+import { isTime, type Range } from "../select/time-range.ts";
 import { expressionText } from "../syntax/print.ts";
 
 const ADVICE = "A date needs single quotes. If the number is right, add its unit, as in 1580464800s or 2026ns";
 
-/** Throws if the condition compares the time with a number that was probably meant as a date, or in another unit. */
-export function checkTimes(condition: Expression | undefined, clock: Clock): void {
+const MINUTE_NANOS = 60_000_000_000n;
+
+/**
+ * Throws if the condition compares the time with a number that was probably meant as a date, or in another unit.
+ * `range` is that of the whole deletion.
+ */
+export function checkTimes(condition: Expression | undefined, range: Range, clock: Clock): void {
   if (condition?.kind !== "binary") return;
   const { operator, left, right } = condition;
   if (operator === "and" || operator === "or") {
-    checkTimes(left, clock);
-    checkTimes(right, clock);
+    checkTimes(left, range, clock);
+    checkTimes(right, range, clock);
   } else if (isTime(left) || isTime(right)) {
     const bound = isTime(left) ? right : left;
     const mistake = mistakeIn(bound, clock);
     if (mistake !== undefined) invalid(bound, `${mistake}. ${ADVICE}`);
+    if (bound.kind === "duration" && isMistakenStart(bound.value, range))
+      invalid(
+        bound,
+        "a duration alone counts from 1970, so this would delete every point: write now() - 7d, or a date in single quotes",
+      );
+    checkSpans(bound, clock);
   }
 }
 
+/** True for `time > -7d`, `time > 7d` and `time > 1780028800ms`, but not for `time > 5s` or a range within 1970. */
+function isMistakenStart(nanos: bigint, { to }: Range): boolean {
+  const end = endOf1970("ns");
+  return (to === undefined || to >= end) && nanos < end && (nanos < 0n || nanos >= MINUTE_NANOS);
+}
+
+/** Checks the numbers that are added to now(), and returns whether the expression is such a sum. */
+function checkSpans(bound: Expression, clock: Clock): boolean {
+  if (!isSum(bound)) return bound.kind === "call" && bound.name === "now";
+  if (!checkSpans(bound.left, clock)) return false;
+  const span = folded(bound.right, clock);
+  const mistake =
+    span.kind === "integer" || span.kind === "number" ? mistakeInSpan(Number(span.value), "ns") : undefined;
+  if (mistake !== undefined) invalid(bound.right, mistake);
+  return true;
+}
+
+function isSum(expression: Expression): expression is Binary & { readonly operator: "+" | "-" } {
+  return expression.kind === "binary" && (expression.operator === "+" || expression.operator === "-");
+}
+
 function mistakeIn(bound: Expression, clock: Clock): string | undefined {
-  const asDate = mistakeInArithmetic(expressionText(bound).replaceAll(" ", ""), false);
+  const asDate = mistakeInArithmetic(expressionText(bound).replaceAll(/[ ()]/g, ""), false);
   if (asDate !== undefined) return asDate;
   const value = folded(bound, clock);
   const isNumber = value.kind === "integer" || (value.kind === "number" && Number.isFinite(value.value));
   const digits = isNumber ? String(value.kind === "number" ? BigInt(Math.trunc(value.value)) : value.value) : "";
   const asNumber = mistakeInNumber(digits, "ns")?.message;
+  if (asNumber !== undefined) return asNumber;
+  if (bound.kind === "number" && bound.value < 32 && !Number.isInteger(bound.value))
+    return `${bound.value} looks like a date, but a number counts nanoseconds: write the date with the year first`;
   // In `1780028800 + 1h`, the first number is the time.
-  const isSum = bound.kind === "binary" && (bound.operator === "+" || bound.operator === "-");
-  return asNumber ?? (isSum ? mistakeIn(bound.left, clock) : undefined);
+  return isSum(bound) ? mistakeIn(bound.left, clock) : undefined;
 }

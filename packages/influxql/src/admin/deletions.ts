@@ -44,7 +44,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const { kind, place } = deletion;
   const policies = await policyPaths(context);
   const { range, rest } = splitWhere(deletion.where, context);
-  checkTimes(deletion.where, context);
+  checkTimes(deletion.where, range, context);
   if (kind === "dropSeries" && (range.from ?? range.to) !== undefined)
     throw new RingtideError("SQL_SEMANTIC", "DROP SERIES doesn't support time in WHERE clause");
   const { from, to } = ticksIn(range, context);

@@ -586,7 +586,10 @@ export interface ParseOptions {
   readonly quotesKeywords?: boolean;
   /** Refuses times that were probably mistyped. It is not set for stored statements, which must keep their meaning. */
   readonly checksTimes?: boolean;
-  /** Refuses a local time that is skipped or occurs twice. With `checksTimes`, the parser sets it for INSERT and DELETE. */
+  /**
+   * Refuses a local time that is skipped or occurs twice, and a duration without a unit. With `checksTimes`, the parser
+   * sets it for INSERT and DELETE.
+   */
   readonly needsUniqueTimes?: boolean;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
   readonly onDoubtfulTime?: (message: string, place: Place) => void;

@@ -1,6 +1,6 @@
 /* A mistyped date in a comparison is often a valid expression. These checks refuse it; see `ParseOptions.checksTimes`. */
 
-import { datesMeantBy, endOf1970 } from "@ringtide/common";
+import { datesMeantBy, endOf1970, mistakeInSpan } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Expression, ParseOptions, Place } from "../ast/ast.ts";
 import { type Operand, placeOver, timeOf, unquote } from "../grammar/operand.ts";
@@ -14,6 +14,7 @@ export function checkCompared(subject: Operand, others: readonly Operand[], opti
   if (options.checksTimes !== true) return;
   const isTime = isTimeValued(subject);
   for (const other of others) {
+    if (isAge(subject)) checkSpan(other, options);
     if (other.kind === "call") checkCalculation(other.call, other.place, isTime, options);
     else if (isTime) checkSingle(other, options);
   }
@@ -23,6 +24,20 @@ function isTimeValued(operand: Operand): boolean {
   if (operand.kind === "series") return operand.isTime;
   if (operand.kind !== "call") return false;
   return operand.type === "TIMESTAMP" || operand.call.function === "min_time" || operand.call.function === "max_time";
+}
+
+/** True for a difference such as `now() - time`. */
+function isAge(operand: Operand): boolean {
+  return operand.kind === "call" && operand.call.function === "-" && operand.call.inputs[1]?.kind === "time";
+}
+
+/** In a deletion, checks a number that stands for a duration. */
+export function checkSpan(span: Operand, { needsUniqueTimes, precision, syntax = OWN_SYNTAX }: ParseOptions): void {
+  if (needsUniqueTimes !== true || !syntax.checksNumericTimes) return;
+  const isLiteral = span.kind === "integer" || span.kind === "decimal";
+  const ticks = isLiteral ? Number(span.text) : span.kind === "call" ? calculated(span.call) : Number.NaN;
+  const mistake = Number.isFinite(ticks) ? mistakeInSpan(ticks, precision) : undefined;
+  if (mistake !== undefined) refuse(span.place, mistake);
 }
 
 function checkSingle(operand: Operand, options: ParseOptions): void {
@@ -99,7 +114,10 @@ function termsOf(expression: Expression, terms: string[] = []): string[] | undef
 }
 
 function calculated(expression: Expression): number {
-  if (expression.kind === "constant") return "value" in expression.value ? Number(expression.value.value) : Number.NaN;
+  if (expression.kind === "constant") {
+    const { value } = expression;
+    return value.kind === "integer" || value.kind === "decimal" ? Number(value.value) : Number.NaN;
+  }
   if (expression.kind !== "call") return Number.NaN;
   const [a = Number.NaN, b = Number.NaN] = expression.inputs.map(calculated);
   return OPERATORS[expression.function]?.(a, b) ?? Number.NaN;

@@ -19,7 +19,7 @@ import { Fault, lengthOf, Plus, Prefix } from "../grammar/tokens.ts";
 import { movedTime } from "../time/moved-time.ts";
 import { ticksOf } from "../time/times.ts";
 import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
-import { checkAfterDate, checkCompared } from "./compared-times.ts";
+import { checkAfterDate, checkCompared, checkSpan } from "./compared-times.ts";
 import { tagValueOf } from "./tag-conditions.ts";
 
 const SIGNS: Readonly<Record<string, Comparison>> = {
@@ -126,6 +126,7 @@ export function arithmeticOf(left: Operand, sign: IToken, right: Operand, option
     return { kind: "time", time: movedTime(start, sign, right.path, options), place: placeOver(left, right) };
   }
   if (left.kind === "date") checkAfterDate(left, sign, right, options);
+  if (isTime && tokenMatcher(sign, Prefix)) checkSpan(right, options);
   const name = sign.image as "+" | "-" | "*" | "/" | "%";
   return callWith(name, [inputOf(left, options, true), inputOf(right, options, true)], placeOver(left, right));
 }
