@@ -109,6 +109,8 @@ export interface LastVisitor {
    * The batch may be part of a cache.
    */
   readonly rows?: ((batch: ScanBatch) => void) | undefined;
+  /** Called before a device is read by itself. If it returns true, the device is left out. */
+  skips?(device: number): boolean;
 }
 
 /** Work is measured in values: the cost of decoding one, and aggregating it. */

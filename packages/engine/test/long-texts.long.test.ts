@@ -162,6 +162,23 @@ describe.each([
     expect(await rows(host, `${DEVICE}3`)).toEqual([[3n, longValue(type, "row 3", 450_000)]]);
   });
 
+  it("of many devices are not read for a visitor of last points that has no room for them", async () => {
+    const { host, readsOf } = await startWatched();
+    const [count, sizeBytes] = [300, 100_000];
+    await writeRows(host, count, count, sizeBytes);
+    await host.restart();
+    const request = aggregateOf(
+      range(0, count).map((device) => `${DEVICE}${device}`),
+      type,
+    );
+    const seen: number[] = [];
+    const point = (device: number): void => void seen.push(device);
+    const skips = (device: number): boolean => seen.push(device) > 0;
+    const reads = await readsOf(() => host.engine.last(request, { point, skips }));
+    expect(seen.toSorted((a, b) => a - b)).toEqual(range(0, count));
+    expect(sum(reads)).toBeLessThan((count * sizeBytes) / 2);
+  });
+
   it.each(seeds(2))("give exact results with late rows, deletions and nulls (seed %i)", async (seed) => {
     const random = new SeededRandom(seed);
     const below = (end: number): number => Math.floor(random.unit() * end);

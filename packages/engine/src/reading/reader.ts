@@ -52,6 +52,7 @@ export class Reader {
     for (const listings of Map.groupBy(left, (at) => devices[at]).values()) {
       if (pacer.isDue) await pacer.pace();
       signal.throwIfAborted();
+      if (listings.every((at) => visitor.skips?.(at))) continue;
       const captured = listings.map((at) => captureDevice(options, request, at));
       const first = captured[0] as CapturedDevice;
       const snapshot = {

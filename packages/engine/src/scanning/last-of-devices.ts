@@ -4,10 +4,12 @@ import {
   type Column,
   type ColumnStatistics,
   computeStatistics,
+  isBytesType,
   MAX_TIME,
   MIN_TIME,
   type Pack,
   type Range,
+  storedType,
   type Value,
   valueAs,
   valueAt,
@@ -41,6 +43,8 @@ class Points {
   readonly positions: Float64Array;
   /** The memory of the texts among the values. */
   textBytes = 0;
+  /** True once a text did not fit. */
+  isFull = false;
 
   constructor(series: number, from: bigint) {
     this.times = new Array(series).fill(from);
@@ -84,14 +88,20 @@ class Search {
     const points = this.#points;
     if (typeof value === "string") {
       const bytes = points.textBytes + textBytes(value) - textBytes(points.values[at]);
-      this.isSkipped ||= bytes > RUN_TEXT_BYTES;
-      if (this.isSkipped) return;
+      points.isFull ||= bytes > RUN_TEXT_BYTES;
+      if (this.givesUp()) return;
       points.textBytes = bytes;
     }
     points.times[at] = time;
     points.values[at] = value;
     points.versions[at] = version;
     points.positions[at] = position;
+  }
+
+  /** Skips a device with texts if the run has no room for them, so that they are not read in vain. */
+  givesUp(): boolean {
+    this.isSkipped ||= this.#points.isFull && this.device.series.some(({ type }) => isBytesType(storedType(type)));
+    return this.isSkipped;
   }
 
   needs(maxTime: bigint, version: number): boolean {
@@ -239,7 +249,7 @@ async function searchFile(
     for (; next < searches.length && indexes.sizeBytes < RUN_INDEX_BYTES; next++) {
       const search = searches[next] as Search;
       const range = rangeOf(search.device.position);
-      if (range === undefined) continue;
+      if (range === undefined || search.givesUp()) continue;
       // Only the entry of a pack is shared by two devices.
       search.isSkipped =
         range.length > MAX_INDEX_BYTES &&
@@ -269,6 +279,7 @@ async function searchFile(
       let lasts = file.cachedLasts(pack);
       for (const index of ofPack) {
         const search = found[index] as Search;
+        if (search.givesUp()) continue;
         const member = indexes.memberOf(index, search.device.id);
         if (searchMember(search, pack, lasts, member, guesses, version, file)) continue;
         const columns = search.device.wanted.map(({ id }, i) => pack.columnOf(member, id, i));

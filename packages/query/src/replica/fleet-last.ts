@@ -127,6 +127,8 @@ class LastPoints implements LastVisitor {
   #device = -1;
   #start = 0;
   #time = 0n;
+  /** True once a text did not fit. */
+  #isFull = false;
 
   /** Without `isPassing`, all times pass. */
   constructor({ kinds }: DeviceList, maxBytes: number, isPassing: ((time: bigint) => boolean) | undefined) {
@@ -145,10 +147,9 @@ class LastPoints implements LastVisitor {
 
   point(device: number, series: number, time: bigint, value: Value): void {
     const values = this.#values;
-    if (
-      this.#passes?.(time) === false ||
-      (typeof value === "string" && values.sizeBytes + 2 * value.length > this.#maxBytes)
-    ) {
+    const fits = typeof value !== "string" || values.sizeBytes + 2 * value.length <= this.#maxBytes;
+    this.#isFull ||= !fits;
+    if (!fits || this.#passes?.(time) === false) {
       this.isAlone[device] = 1;
       return;
     }
@@ -161,6 +162,11 @@ class LastPoints implements LastVisitor {
     if (time !== this.#time || this.#otherTimes !== undefined) this.#noteTime(device, time);
     values.push(value);
     this.#spans[2 * device + 1] = series + 1;
+  }
+
+  skips(device: number): boolean {
+    if (this.#isFull) this.isAlone[device] = 1;
+    return this.#isFull;
   }
 
   #noteTime(device: number, time: bigint): void {

@@ -154,9 +154,11 @@ async function lastPoints(
   const points = new Array<Point | undefined>(series.length);
   const alone = new Set<string>();
   let units = 0;
+  let isFull = false;
   const seriesOf = (device: number) => stored[device] as readonly ScannedSeries[];
   const point: LastVisitor["point"] = (device, at, time, value) => {
     const fits = typeof value !== "string" || units + value.length <= MAX_HELD_UNITS;
+    isFull ||= !fits;
     if (!fits || !passes(time, range, filter)) {
       alone.add(devices[device] as string);
       return;
@@ -164,7 +166,11 @@ async function lastPoints(
     if (typeof value === "string") units += value.length;
     points[positions[device]?.[at] as number] = { time, value };
   };
-  await reader.last({ devices, seriesOf, range, signal }, { point });
+  const skips = (device: number): boolean => {
+    if (isFull) alone.add(devices[device] as string);
+    return isFull;
+  };
+  await reader.last({ devices, seriesOf, range, signal }, { point, skips });
   return { points, alone };
 }
 
