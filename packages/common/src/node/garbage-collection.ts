@@ -3,6 +3,8 @@ import { runInNewContext } from "node:vm";
 
 /** Up to this budget, a process spends CPU time to save memory. */
 const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
+/** Up to this budget, garbage as large as the live memory would exceed what the manual allows on top of the budget. */
+const NARROW_MARGIN_BUDGET_BYTES = 512 * 1024 * 1024;
 const IDLE_CHECK_MS = 3000;
 const MAX_IDLE_UTILIZATION = 0.1;
 const MIN_RELEASED_BYTES = 8 * 1024 * 1024;
@@ -15,7 +17,7 @@ export function garbageFlags(budgetBytes: number): readonly string[] {
     // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
     "--external-memory-accounted-in-global-limit",
     // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
-    `--heap-growing-percent=${isSmall ? 50 : 100}`,
+    `--heap-growing-percent=${budgetBytes <= NARROW_MARGIN_BUDGET_BYTES ? 50 : 100}`,
     // If a collection finds most objects of one source line alive, V8 allocates all later ones in the old generation.
     // That happens during any query of many series. The garbage of later queries would then wait for a full collection.
     "--no-allocation-site-pretenuring",
