@@ -89,9 +89,10 @@ describe("a table that follows", () => {
     await sql(...["gone", "dropped", "expired"].map((name) => insert(`root.a.${name}`, 1, 7)));
     await create();
     await follows();
+    await sql("DELETE FROM root.a.gone.s WHERE time <= 1");
     await sql("DELETE TIMESERIES root.a.dropped.s", "SET TTL TO root.a 1000");
     await cluster.run(15_000);
-    await sql("DELETE FROM root.a.gone.s WHERE time <= 1", "DELETE STORAGE GROUP root.a");
+    await sql("DELETE FROM root.a.expired.s WHERE time <= 1", "DELETE STORAGE GROUP root.a");
     await until("the deletion", async () => (await table("root.a")).length < 3);
     expect(await table("root.a")).toEqual(["root.a.dropped 1000 s=7", "root.a.expired 1000 s=7"]);
     // The row is new to the cluster, but not to the table.
