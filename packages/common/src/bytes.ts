@@ -131,16 +131,16 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-const HEX_DIGITS = "0123456789abcdef";
+/** The two ASCII digits of each byte. */
+const HEX_PAIRS = new Uint16Array(
+  utf8Bytes(Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0")).join("")).slice().buffer,
+);
 
 /** Encodes bytes as two hexadecimal digits each. */
 export function hexText(bytes: Uint8Array): string {
-  const digits = new Uint8Array(2 * bytes.length);
-  for (let i = 0; i < bytes.length; i++) {
-    digits[2 * i] = HEX_DIGITS.charCodeAt((bytes[i] as number) >>> 4);
-    digits[2 * i + 1] = HEX_DIGITS.charCodeAt((bytes[i] as number) & 15);
-  }
-  return utf8Text(digits);
+  const pairs = new Uint16Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) pairs[i] = HEX_PAIRS[bytes[i] as number] as number;
+  return utf8Text(new Uint8Array(pairs.buffer));
 }
 
 /** The reverse of `hexText`. */
