@@ -54,7 +54,7 @@ function named(nodes: readonly number[]): string {
   return `${nodes.length === 1 ? "node" : "nodes"} ${nodesText(nodes)}`;
 }
 
-function forceText(report: ForceReport, isTrial: boolean): string {
+export function forceText(report: ForceReport, isTrial: boolean): string {
   if (!hasFindings(report)) return "every group can elect a leader: there is nothing to force";
   const { senders = [] } = report;
   const lines = [...majorityLines(report), ...survivorLines(report, isTrial), ...fenceLines(report, isTrial)];
@@ -69,10 +69,12 @@ function majorityLines({ groups }: ForceReport): readonly string[] {
   if (groups.length === 0) return [];
   return [
     `${countText(groups.length, "group")} without a majority:`,
-    ...groups.map(
-      ({ group, node, lastIndex, lost }) =>
-        `  ${group} continues from entry ${lastIndex} of node ${node}, without nodes ${nodesText(lost)}`,
-    ),
+    ...groups.map(({ group, node, lastIndex, lost }) => {
+      const others = lost.filter((id) => id !== node);
+      const stale = lost.includes(node) ? ", whose log lacks later entries" : "";
+      const without = others.length === 0 ? "" : `, without nodes ${nodesText(others)}`;
+      return `  ${group} continues from entry ${lastIndex} of node ${node}${stale}${without}`;
+    }),
   ];
 }
 
@@ -109,6 +111,13 @@ function closingLines(report: ForceReport, isTrial: boolean): readonly string[] 
     ({ members, isRecreated }) => isRecreated || members.every((id) => fenced.includes(id)),
   );
   if (!hasEffect(report)) return ["Nothing was changed."];
+  if (fenced.length === 0 && report.silent.length === 0 && !needsAcceptLoss)
+    return isTrial
+      ? [
+          "Rows of the missing entries will be lost permanently, even if they were acknowledged.",
+          "All nodes respond, and none has those entries. To continue, run: nodetool.sh force-quorum --yes",
+        ]
+      : ["done"];
   if (!isTrial)
     return [
       `done. Never start ${fenced.length === 0 ? "a lost node" : `nodes ${nodesText(fenced)}`} again with the old data directory: replace or remove each one`,

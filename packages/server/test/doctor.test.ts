@@ -179,6 +179,19 @@ it("names the nodes to start when groups have no majority", () => {
   });
 });
 
+it("advises force-quorum when the replicas that could elect a leader have lost entries", () => {
+  const leaderless = { role: "follower", leader: 0 } as const;
+  const distrusted = { replicas: { ...leaderless, mayVote: false } };
+  const evidence = soundCluster({ 1: distrusted, 2: distrusted, 3: { replicas: leaderless } }, { groups: [first] });
+  expect(problemsOf(evidence).filter(({ problem }) => problem === "no-leader")).toMatchObject([
+    {
+      text: expect.stringMatching(/no majority .*: the logs of nodes 1, 2 lack entries$/),
+      advice: expect.stringContaining("nodetool force-quorum"),
+      commands: [expect.stringMatching(/ force-quorum$/)],
+    },
+  ]);
+});
+
 it("gives a command the address, the CA file and the user that it needs", () => {
   const nodes = sound.nodes.map((node) => ({ ...node, addresses: { ...node.addresses, host: `db${node.id}` } }));
   const installation = { self: 1, tlsAuthorities: "/my certs/ca.crt" };

@@ -52,8 +52,18 @@ function absentIn(evidence: Evidence, plan: Group): readonly NodeId[] {
   return voters.filter((id) => (replicaOf(evidence, plan.group, id)?.stopped ?? "down") !== "");
 }
 
+/** Returns the voters whose replica runs, but may not vote before a leader has repaired its log. */
+function distrustedIn(evidence: Evidence, plan: Group): readonly NodeId[] {
+  return votingMembers(evidence.statuses, plan).filter((id) => {
+    const replica = replicaOf(evidence, plan.group, id);
+    return replica?.stopped === "" && replica.mayVote === false;
+  });
+}
+
+/** Applies to a group without a leader. */
 function lacksMajority(evidence: Evidence, group: Group): boolean {
-  return absentIn(evidence, group).length >= votingMembers(evidence.statuses, group).length / 2;
+  const unable = absentIn(evidence, group).length + distrustedIn(evidence, group).length;
+  return unable >= votingMembers(evidence.statuses, group).length / 2;
 }
 
 /** The maximum number of groups that a message lists. */
@@ -71,6 +81,10 @@ export function majorityProblems(evidence: Evidence): readonly Problem[] {
     Map.groupBy(absent, (node) => (isDown(node) ? "start" : "restart")),
     ([verb, nodes]) => `${verb} ${nodes.map(({ id, addresses }) => `node ${id} on ${addresses.host}`).join(", ")}`,
   );
+  const distrusted = Array.from(new Set(groups.flatMap((group) => distrustedIn(evidence, group))));
+  if (distrusted.length > 0)
+    steps.push(`the logs of ${distrusted.length === 1 ? "node" : "nodes"} ${distrusted.join(", ")} lack entries`);
+  const needsForce = absent.length === 0 && distrusted.length > 0;
   const names = listed(
     groups.map(({ group }) => groupName(group)),
     NAMED_GROUPS,
@@ -81,9 +95,10 @@ export function majorityProblems(evidence: Evidence): readonly Problem[] {
     {
       problem: "no-leader",
       text: `${subject} no majority and cannot accept writes${steps.length > 0 ? `: ${steps.join("; ")}` : ""}`,
-      advice:
-        "writes resume once a majority of each group's nodes is running. Only if the missing nodes are permanently lost, run: nodetool force-quorum",
-      commands: starts.length > 0 ? starts : [nodetool(evidence, "status")],
+      advice: needsForce
+        ? "a replica that lacks entries may not vote, and gets them back only from a leader. To continue without them, run: nodetool force-quorum"
+        : "writes resume once a majority of each group's nodes is running. Only if the missing nodes are permanently lost, run: nodetool force-quorum",
+      commands: starts.length > 0 ? starts : [nodetool(evidence, needsForce ? "force-quorum" : "status")],
     },
   ];
 }
