@@ -19,25 +19,39 @@ export interface Removal {
 /** Returns the connection options for the node at an address. */
 export type Access = (at: Address) => AskOptions;
 
-/** Starts the removal of a node. Fails with NODE_UNKNOWN or CLUSTER_TOO_SMALL if the cluster rejects it. */
-export async function beginRemoval(ask: Address, named: NamedNode, access: Access = () => ({})): Promise<Removal> {
+/**
+ * Starts the removal of a node. Fails with NODE_UNKNOWN or CLUSTER_TOO_SMALL if the cluster rejects it. While a group
+ * lacks its leader or needs the node, it retries for a minute, and tells `note` why.
+ */
+export async function beginRemoval(
+  ask: Address,
+  named: NamedNode,
+  access: Access = () => ({}),
+  note?: (text: string) => void,
+): Promise<Removal> {
   const { nodes } = await fetchRing(ask, access(ask));
-  const report = await order(ask, named, access);
+  const report = await order(ask, named, access, note);
   const others = nodes.filter(({ node }) => node !== report.node);
   // `ask` comes last: it may be the node that is leaving, which may never learn that its removal is complete.
   const addresses = [...others.map(({ host, clientPort }): Address => ({ host, port: clientPort })), ask];
   return { report, untilGone: (onLook) => untilGone(addresses, report.node, access, onLook) };
 }
 
-/** Sends the remove command, and retries if the meta group's leader changes. The command is idempotent. */
-async function order(ask: Address, named: NamedNode, access: Access): Promise<RemovalReport> {
+/** Sends the remove command, which is idempotent. */
+async function order(
+  ask: Address,
+  named: NamedNode,
+  access: Access,
+  note: ((text: string) => void) | undefined,
+): Promise<RemovalReport> {
   const untilMs = holdingClock.monotonicMs() + SILENCE_MS;
-  for (;;) {
+  for (let attempt = 0; ; attempt++) {
     try {
       return await operate(ask, { do: "remove", ...named }, access(ask));
     } catch (error) {
       if (!hasCode(error, "LEADERSHIP_LOST", "NO_LEADER", "NOT_LEADER") || holdingClock.monotonicMs() > untilMs)
         throw error;
+      if (attempt === 0) note?.(`waiting up to ${SILENCE_MS / 1000} s for this to pass: ${error.message}`);
     }
     await sleep(holdingClock, LOOK_MS);
   }

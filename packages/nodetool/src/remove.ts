@@ -46,7 +46,7 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
     const trial = await operate(address, { do: "remove", isTrial: true, ...named }, access);
     return { json: { answer: "can be removed", ...trial }, text: planText(trial) };
   }
-  const { report, untilGone } = await beginRemoval(address, named, () => access);
+  const { report, untilGone } = await beginRemoval(address, named, () => access, note);
   const { node, isPaused } = report;
   note(planText(report));
   if (isPaused || args["wait"] === false) {

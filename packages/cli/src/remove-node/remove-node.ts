@@ -15,7 +15,7 @@ interface NodeToRemove {
 
 /** Removes a node from its cluster, and waits until it is no longer a member. */
 export async function removeNode({ ask, host, metaPort, access, note }: NodeToRemove): Promise<void> {
-  const { report, untilGone } = await beginRemoval(ask, { host, metaPort }, access);
+  const { report, untilGone } = await beginRemoval(ask, { host, metaPort }, access, note);
   if (report.warning !== undefined) note(`warning: ${report.warning}`);
   if (report.isPaused) note(`moves are paused: node ${report.node} will leave after nodetool moves --resume`);
   let last = "";
