@@ -68,6 +68,11 @@ export function readArguments(argv: readonly string[]): Arguments {
       "CONFIG_CONFLICT",
       "command line: --single forms a new cluster, so use it with start-node.sh",
     );
+  const addFlag = [REPLACE, `--${REPLACE_NODE}`, ACCEPT_STALE].find((flag) =>
+    argv.some((argument) => argument.split("=")[0] === flag),
+  );
+  if (!isAdd && addFlag !== undefined)
+    throw new RingtideError("CONFIG_CONFLICT", `command line: ${addFlag} is a flag of add-node.sh (ringtide add)`);
   const given = isAdd
     ? argv.slice(1).filter((argument) => argument !== REPLACE && argument !== ACCEPT_STALE)
     : argv.filter((argument) => argument !== SINGLE);
