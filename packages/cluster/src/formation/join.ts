@@ -11,7 +11,7 @@ import {
   randomBelow,
   sleep,
 } from "@ringtide/common";
-import { decodeMessage, encodeMessage, JoinRequest, JsonText } from "@ringtide/proto";
+import { decodeMessage, encodeMessage, JoinRequest, JsonText, lacksMethod } from "@ringtide/proto";
 import { addressText, type FormationRecord, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { checkFormation, checkKnownMembers, type KnownMembers } from "./identity.ts";
@@ -136,9 +136,9 @@ async function ask(
     const reply = await connection.unary(replace ? "Replace" : "Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
     return decodeMessage(JsonText, reply, "join response").json;
   } catch (error) {
-    if (!replace || !hasCode(error, "UNSUPPORTED")) throw error;
+    if (!lacksMethod(error, "Replace")) throw error;
     const advice = "release 0.6.0 cannot check a replacement, so upgrade a node in seed_nodes first";
-    throw new RingtideError("UNSUPPORTED", `${error.message}; ${advice}`);
+    throw new RingtideError("UNSUPPORTED", `${asRingtideError(error).message}; ${advice}`);
   } finally {
     connection.close();
   }

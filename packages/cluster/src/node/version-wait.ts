@@ -87,7 +87,7 @@ function reasonOfWait({ members, self, peers }: RunningCluster): string {
   const waitsForAll = others.some((id) => peers.livenessOf(id)?.clusterVersion === MIN_CLUSTER_VERSION);
   const advice = waitsForAll
     ? `Nodes of ${MIN_RELEASE} wait for all members: start or remove the missing ones, or upgrade the others to ${VERSION}`
-    : `Start a majority of the nodes. If that is lost for good, run nodetool force-quorum with the earlier release first`;
+    : `Start a majority of the nodes. If that is lost for good, run nodetool force-quorum with release ${MIN_RELEASE} first`;
   return `${start}, and there is no response from node ${silent.join(", ")}. ${advice}`;
 }
 
