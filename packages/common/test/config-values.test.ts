@@ -129,11 +129,6 @@ it("a secret is refused with a comment behind it, and so is a file in UTF-16", (
   expect(() => load(Buffer.from("\ufeffdata_dirs=/a\r\n", "utf16le").toString())).toThrow("save it as UTF-8");
 });
 
-it("a flag has no comment, so it keeps a secret that the other nodes use", () => {
-  expect(() => load("internal_secret=abc # ours")).toThrow("pass it as --internal_secret");
-  expect(load("", { internal_secret: "abc # ours" }).internalSecret).toBe("abc # ours");
-});
-
 it("the sync and export programs read values like a node", () => {
   const directory = directoryWith({
     "ringtide-sync-client.properties": `data_dirs="/x/big disk"\nuser="bob" # of the target\nproxy=http://a:"b#;@c

@@ -82,11 +82,7 @@ export function readValue(setting: Setting, isWindows: boolean): Setting {
   const { key, value: typed, where } = setting;
   const isFlag = where === COMMAND_LINE;
   if (SECRET_KEYS.has(key)) {
-    if (!isFlag && /\s#/.test(typed))
-      throw invalidValue(
-        setting,
-        `a secret is read as it is, so put a comment on its own line. An earlier release took the comment as part of the secret: to keep that secret, remove the line and pass it as --${key}`,
-      );
+    if (/\s#/.test(typed)) throw invalidValue(setting, "a secret is read as it is, so put a comment on its own line");
     return setting;
   }
   const isPath = PATH_KEYS.has(key);
