@@ -138,19 +138,15 @@ it("a learner of the meta group counts toward no majority, and gets a vote when 
     const { leader, replicas = [] } = (await status()).groups[0] ?? {};
     return { leader, learners: replicas.filter(({ isLearner }) => isLearner).map(({ node, role }) => [node, role]) };
   };
-  // The first learner is the node that answered last when the cluster formed.
-  const formed = await meta();
-  expect(formed).toEqual({ leader: 1, learners: [[expect.any(Number), "follower"]] });
-  const promoted = Number(formed.learners[0]?.[0]);
-  await ask({ do: "lead", group: "meta", node: promoted });
+  expect(await meta()).toEqual({ leader: 1, learners: [[4, "follower"]] });
+  await ask({ do: "lead", group: "meta", node: 4 });
   await wait();
-  const learner = promoted === 4 ? 3 : 4;
-  expect(await meta()).toEqual({ leader: promoted, learners: [[learner, "follower"]] });
+  expect(await meta()).toEqual({ leader: 4, learners: [[3, "follower"]] });
 
-  cluster.node(learner - 1).kill();
-  expect((await doctor(promoted - 1)).texts["under-replicated"]).not.toContain("meta");
-  const { pending } = await ask<PendingReport>({ do: "pending" }, promoted - 1);
-  expect(pending).toContain(`node ${learner}, a learner of the meta group, does not respond`);
+  cluster.node(2).kill();
+  expect((await doctor(3)).texts["under-replicated"]).not.toContain("meta");
+  const { pending } = await ask<PendingReport>({ do: "pending" }, 3);
+  expect(pending).toContain("node 3, a learner of the meta group, does not respond");
 });
 
 it("a node is not ready for writes while a group on other nodes has no majority", async () => {

@@ -30,6 +30,8 @@ interface MembersTaskParts {
 }
 
 const INTERVAL_MS = 200;
+/** Right after a start, peers that have not answered yet would count as silent, and lose their votes in the meta group. */
+const FIRST_DELAY_MS = 500;
 /** A report is retried several times a second, and may fail for hours, for example while disks are full. */
 const WARNING_INTERVAL_MS = 60_000;
 /** How long a learner that is asked to lead the meta group has to catch up. `nodetool transfer-leader` waits longer. */
@@ -83,7 +85,7 @@ export function nextMembers(
  */
 export class MembersTask {
   readonly #parts: MembersTaskParts;
-  #nextMs = 0;
+  #nextMs: number | undefined;
   /** Groups with a report to the meta group in flight. */
   readonly #telling = new Set<GroupNumber>();
   /** When the last failure of a group's report was logged. */
@@ -102,6 +104,7 @@ export class MembersTask {
   tick(): void {
     const { clock, replicas } = this.#parts;
     this.#lookForSplits();
+    this.#nextMs ??= clock.monotonicMs() + FIRST_DELAY_MS;
     if (clock.monotonicMs() < this.#nextMs) return;
     this.#nextMs = clock.monotonicMs() + INTERVAL_MS;
     for (const { raft } of replicas) if (raft.stopped === undefined && !raft.isSuspended) this.#look(raft);
