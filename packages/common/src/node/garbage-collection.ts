@@ -12,12 +12,16 @@ const MIN_RELEASED_BYTES = 8 * 1024 * 1024;
 /** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
 export function garbageFlags(budgetBytes: number): readonly string[] {
   const isSmall = budgetBytes <= SMALL_BUDGET_BYTES;
+  const isNarrow = budgetBytes <= NARROW_MARGIN_BUDGET_BYTES;
   return [
     // By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
     // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
     "--external-memory-accounted-in-global-limit",
     // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
-    `--heap-growing-percent=${budgetBytes <= NARROW_MARGIN_BUDGET_BYTES ? 50 : 100}`,
+    `--heap-growing-percent=${isNarrow ? 50 : 100}`,
+    // Each thread collects its young buffers when they reach four times this size, whatever its semi-space. The default
+    // is 32, so every thread that handles long texts would hold 128 MB of garbage.
+    ...(isNarrow ? ["--scavenger-max-new-space-capacity-mb=8"] : []),
     // If a collection finds most objects of one source line alive, V8 allocates all later ones in the old generation.
     // That happens during any query of many series. The garbage of later queries would then wait for a full collection.
     "--no-allocation-site-pretenuring",
