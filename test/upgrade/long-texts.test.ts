@@ -18,7 +18,8 @@ const SIZES = [10, 5000, 70_000, 600_000, 900_000];
 async function filesOf(version: Version): Promise<readonly (readonly string[])[]> {
   const { programs, nodes } = await releasedNodes(PREVIOUS.commit, 1);
   const node = nodes[0] as NodeProcess;
-  await node.startAs(version, SINGLE_NODE);
+  // Only FLUSH may end a file.
+  await node.startAs(version, [...SINGLE_NODE, "--memtable_close_bytes", `${1024 ** 3}`]);
   const { connect, tabletFromArrays } = version === "today" ? today : await programs.client();
   const session = await connect({ addresses: [node.rpc], ...NO_TIMEOUTS });
   onTestFinished(() => session.close());

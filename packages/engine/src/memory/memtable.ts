@@ -227,6 +227,8 @@ export class Memtable {
     const blocks = this.#blocks.get(buffer);
     if (blocks === undefined) this.#blocks.set(buffer, [block]);
     else blocks.push(block);
-    this.#blockBytes += block.bytes.length + BLOCK_OVERHEAD_BYTES;
+    const { length } = block.bytes;
+    // Long texts count twice, because writing and flushing them leaves as much garbage between two collections.
+    this.#blockBytes += (length > LONG_ROW_WEIGHT * block.rows ? 2 * length : length) + BLOCK_OVERHEAD_BYTES;
   }
 }
