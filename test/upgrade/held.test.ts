@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, onTestFinished } from "vitest";
@@ -106,7 +106,12 @@ it(`a single node returns to ${PREVIOUS.number} after a crash, and later finishe
   const { programs, home } = await releasedNodes(PREVIOUS.commit);
   const conf = `${home}/conf`;
   const restoreConf = () => cpSync(programs.conf, conf, { recursive: true });
-  const hold = () => appendFileSync(`${conf}/ringtide-cluster.properties`, `hold_upgrade_at = ${PREVIOUS.number}\r\n`);
+  const file = `${conf}/ringtide-cluster.properties`;
+  const hold = () =>
+    writeFileSync(
+      file,
+      readFileSync(file, "utf8").replace(/^hold_upgrade_at=.*/m, `hold_upgrade_at = ${PREVIOUS.number}\r`),
+    );
   const [node] = nodesOfRelease(programs, home, await portsFor(1), conf) as [NodeProcess];
   onTestFinished(() => node.kill());
   const restart = async (version: "released" | "today") => {

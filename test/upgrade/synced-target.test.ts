@@ -79,6 +79,8 @@ it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records w
   const mixed = await work(sites, first, "mixed");
   await restart(others, "today", HOLD);
   const held = await work(sites, first, "held");
+  // The end of a synced deletion is recorded shortly after it.
+  await expect.poll(async () => (await run(first, "SHOW DELETIONS")).join()).not.toContain("from source  gone");
   const list = await run(first, "SHOW DELETIONS");
   await restart(nodes, "released");
   for (const node of nodes) await expect.poll(() => run(node, "SHOW DELETIONS")).toEqual(list);
