@@ -135,7 +135,6 @@ export const MIXED_CASES: readonly MixedCase[] = [
     name: "times far away",
     write: ["INSERT INTO $d(time, v) VALUES (1700000000000000, 1)", "INSERT INTO $d(time, v) VALUES (1, 1)"],
     read: ["SELECT * FROM $d", "SELECT * FROM $d WHERE time < 1700000000000000000"],
-    writesCorrected: { since: "0.7.0", reason: "a time in another unit has the code SQL_SEMANTIC" },
     answersCorrected: { since: "0.7.0", reason: "a condition with a time in another unit is refused" },
   },
   {

@@ -74,6 +74,8 @@ function datesOfShortNumber(digits: string): readonly string[] {
 }
 
 export interface MistakenNumber {
+  /** A finer unit has the code with which a write rejects such a time. */
+  readonly code: "SQL_SEMANTIC" | "TIME_OUT_OF_RANGE";
   /** Says what the number looks like, and how to write that. */
   readonly message: string;
   /** False for a number such as 2026, which is as likely to be a timestamp in data that is counted from 0. */
@@ -85,6 +87,7 @@ export function mistakeInNumber(digits: string, precision: Precision): MistakenN
   if (digits.length < 4 || digits.length > 19 || !/^\d+$/.test(digits)) return undefined;
   const own = unitOf(precision);
   const looksLikeDate = (dates: readonly string[], isCertain: boolean): MistakenNumber => ({
+    code: "SQL_SEMANTIC",
     message: `${digits} looks like a date, but a number counts ${own.name} since 1970: write ${dates.join(" or ")}`,
     isCertain,
   });
@@ -102,6 +105,7 @@ export function mistakeInNumber(digits: string, precision: Precision): MistakenN
     const ticks = (value * nanos) / own.nanos;
     const meant = [`${ticks}`, date, ...dates].join(" or ");
     return {
+      code: nanos < own.nanos ? "TIME_OUT_OF_RANGE" : "SQL_SEMANTIC",
       message: `${digits} looks like ${name} since 1970, but a number counts ${own.name}: write ${meant}`,
       isCertain: isRecent,
     };

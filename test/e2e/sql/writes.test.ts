@@ -140,7 +140,7 @@ describe("a time in a finer unit than the cluster's", () => {
       columns: [{ name: "s", type: "INT32", values: [1] }],
     } as const;
     await expect(first().execute(`INSERT INTO root.late.d(time, s) VALUES (${MICROS}, 1)`)).rejects.toEqual(
-      refusal("SQL_SEMANTIC", /looks like microseconds.*counts milliseconds/),
+      refusal("TIME_OUT_OF_RANGE", /looks like microseconds.*counts milliseconds/),
     );
     await expect(first().execute(`INSERT INTO root.late.d(time, s) VALUES (+${MICROS}, 1)`)).rejects.toEqual(late);
     await expect(first().insert(tabletFromArrays(rows))).rejects.toEqual(late);

@@ -225,7 +225,7 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
 /** Like `parseTimestamp`, for a time that a person has given to a tool. Also throws SQL_SEMANTIC if it is ambiguous. */
 export function parseTimeArgument(text: string, { precision, zone }: ParseOptions): bigint {
   const mistake = mistakeInNumber(text.trim(), precision);
-  if (mistake !== undefined) throw new RingtideError("SQL_SEMANTIC", withAdviceOnTicks(mistake.message, text.trim()));
+  if (mistake !== undefined) throw new RingtideError(mistake.code, withAdviceOnTicks(mistake.message, text.trim()));
   return parseTimestamp(text, { precision, zone, needsUniqueTimes: true });
 }
 

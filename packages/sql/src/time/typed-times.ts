@@ -2,7 +2,7 @@
 
 import { datesMeantBy, mistakeInNumber } from "@ringtide/common";
 import type { ParseOptions, Place } from "../ast/ast.ts";
-import { Fault, refuse, shorten } from "../grammar/tokens.ts";
+import { Fault, shorten } from "../grammar/tokens.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
 import { adviceOnDate, withAdviceOnTicks } from "./times.ts";
 
@@ -12,7 +12,7 @@ export function checkNumericTime(text: string, place: Place, options: ParseOptio
   const mistake = mistakeInNumber(text, options.precision);
   if (mistake === undefined) return;
   const message = withAdviceOnTicks(mistake.message, text);
-  if (mistake.isCertain || isQuoted) refuse(place, message);
+  if (mistake.isCertain || isQuoted) throw new Fault(mistake.code, place, message);
   options.onDoubtfulTime?.(message, place);
 }
 
