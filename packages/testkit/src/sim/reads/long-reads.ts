@@ -43,8 +43,8 @@ export async function writeStableRows(session: Session): Promise<void> {
 export function changeBetween(random: SeededRandom): string {
   const time = random.pick(STABLE_TIMES.filter((_, row) => row % 2 === 0)) + 1000n;
   const name = random.pick(["a", "b", "z"]);
-  const insert = `INSERT INTO ${LONG_DEVICE}(time, ${name}) VALUES (${time}, 1)`;
-  return random.pick([insert, insert, insert, `DELETE FROM ${LONG_DEVICE}.${name} WHERE time <= ${time}`]);
+  const insert = `INSERT INTO ${LONG_DEVICE}(time, ${name}) VALUES (+${time}, 1)`;
+  return random.pick([insert, insert, insert, `DELETE FROM ${LONG_DEVICE}.${name} WHERE time <= +${time}`]);
 }
 
 /** Calls `pause` after the first rows, and checks the result. Returns where it was served. */
