@@ -160,21 +160,28 @@ describe("bad input to a running cluster", () => {
     await livesOn(0);
   });
 
-  it.each<Endpoint>(["client", "data"])("more connections than allowed on the %s port", async (endpoint) => {
-    const address = target.address(3, endpoint);
-    const ask = () =>
-      withConnection(dial(address, SERVICES[endpoint], target.metadata(1, 3)), (connection) =>
-        collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
-      );
-    const leave = await occupy(address.port, MAX_CONNECTIONS);
-    await expect(ask()).rejects.toMatchObject({ code: "TOO_MANY_CONNECTIONS" });
+  /** An empty request is refused too, but by the method and not for lack of connections. */
+  const askNothing = (endpoint: Endpoint) =>
+    withConnection(dial(target.address(3, endpoint), SERVICES[endpoint], target.metadata(1, 3)), (connection) =>
+      collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
+    );
+
+  it("more connections than allowed on the client port", async () => {
+    const leave = await occupy(target.address(3, "client").port, MAX_CONNECTIONS);
+    await expect(askNothing("client")).rejects.toMatchObject({ code: "TOO_MANY_CONNECTIONS" });
     await livesOn(0);
     leave();
-    // An empty request is refused too, but by the method and not for lack of connections.
     await eventually("there is room again", async () => {
-      const error: unknown = await ask().catch((thrown: unknown) => thrown);
+      const error: unknown = await askNothing("client").catch((thrown: unknown) => thrown);
       return hasCode(error, "SESSION_UNKNOWN", "FRAME_MALFORMED");
     });
+    await livesOn(0);
+  });
+
+  it("idle connections on the data port, which keep no member out", async () => {
+    const leave = await occupy(target.address(3, "data").port, MAX_CONNECTIONS);
+    await expect(askNothing("data")).rejects.toMatchObject({ code: "FRAME_MALFORMED" });
+    leave();
     await livesOn(0);
   });
 

@@ -131,7 +131,8 @@ const META_FORWARDS: readonly (readonly [string, ErrorCode, Uint8Array])[] = [
 
 const READS: readonly (readonly [string, ErrorCode, Uint8Array])[] = [
   ["a later version", "FORMAT_UNKNOWN", GARBAGE],
-  ["garbage", "FRAME_MALFORMED", Uint8Array.of(2, ...GARBAGE)],
+  ["an earlier cluster version", "FORMAT_UNKNOWN", Uint8Array.of(2, ...GARBAGE)],
+  ["garbage", "FRAME_MALFORMED", Uint8Array.of(18, ...GARBAGE)],
   ["nothing", "FRAME_MALFORMED", new Uint8Array(0)],
 ];
 
@@ -215,10 +216,11 @@ export const CALL_CASES: readonly OnlineCase[] = [
     // Healthy peers send this after addresses were swapped. They must treat it like a refused connection.
     name: "raft: a message for another node",
     code: "NET_UNREACHABLE",
-    says: /this is node 2, not node 3/,
+    says: /the wrong node answers at this address/,
     send: (target) => {
       const messages = [{ type: RaftMessageType.VOTE, group: GROUP, from: 1, to: 3 }];
-      return asPeer(target, "data", (c) => exchange(c, "Raft", encodeMessage(RaftBatch, { messages })));
+      const batch = encodeMessage(RaftBatch, { messages });
+      return asPeer(target, "data", (c) => exchange(c, "Raft", batch), target.metadata(1, 3));
     },
   },
   raft("a message of unknown type", () => ({ messages: [{ type: 99, group: GROUP, from: 1, to: 2 }] }), /type 99/),
