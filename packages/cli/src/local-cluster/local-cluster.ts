@@ -53,9 +53,9 @@ export const READY_MS = 90_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
 
-/* What the log of a node says when it exits. */
-const REMOVED = /^(NODE_REMOVED: |this node was removed)/m;
-const FENCED = /^NODE_REMOVED: (.* is fenced: .*)$/m;
+/* What the log of a node says when it exits. A node that has already started logs its error as JSON. */
+const REMOVED = /^(NODE_REMOVED: |this node was removed|\{"level":"fatal".*"code":"NODE_REMOVED")/m;
+const FENCED = /(?:^NODE_REMOVED: |"code":"NODE_REMOVED","reason":")(the node of .*? is fenced: [^"\n]*)/m;
 const EMPTIED = /^ALREADY_FORMED: /m;
 
 /**
