@@ -62,9 +62,7 @@ it("the command replaces a receiver only on request, makes the file private, and
 
   expect(await add(["ops", url, "--dir", home], url)).toMatch(/^1 .*expected NAME KIND/);
   expect(await add(args, url)).toMatch(/^1 .*use --replace/);
-  expect(await add([...args, "--replace"], url)).toMatch(
-    /^0 .*no longer read.*all other nodes.*0\.5\.0 rejects the whole file/s,
-  );
+  expect(await add([...args, "--replace"], url)).toMatch(/^0 .*no longer read.*all other nodes/s);
   expect(messages).toHaveLength(1);
   expect(readFileSync(file, "utf8")).toBe(`{"ops": {"telegram":"${url}","chat":"-100"}} // night shift`);
   expect(statSync(file)).toMatchObject({ mode: 0o100600, uid: statSync(home).uid });

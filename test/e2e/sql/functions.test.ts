@@ -39,7 +39,9 @@ it("INTO writes the result of each function", async () => {
     const found: AskedInto[] = [];
     for (const ofPlace of dice.shuffled(POSITIONS)) {
       if (found.length === amount(1, POSITIONS.length)) break;
-      const { question } = placedCall(name, ...randomCall(dice, name, ofPlace));
+      // IoTDB's dialects have no `lag`.
+      const dialect = name === "lag" ? "ringtide" : undefined;
+      const { question } = placedCall(name, ...randomCall(dice, name, ofPlace), dialect);
       const asked = question && withInto(question, data);
       if (asked !== undefined) found.push(asked);
     }
