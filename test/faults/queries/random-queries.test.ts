@@ -24,8 +24,6 @@ async function askAgain(): Promise<void> {
 
 beforeAll(async () => {
   state = await startTestCluster({ flags: { allow_times_after_9999: "true" } });
-  const sessions = await Promise.all(rpcAddresses(state).map((address) => connect({ addresses: [address] })));
-  await Promise.all(sessions.map((session) => session.close()));
 });
 
 afterAll(async () => {
