@@ -57,7 +57,6 @@ export {
   type ClusterVersion,
   MIN_CLUSTER_VERSION,
   MIN_ENCODER_VERSION,
-  MIN_RELEASE,
   NEWEST_CLUSTER_VERSION,
 } from "./base/version.ts";
 export { newestReplica, voterSets, votingMembers } from "./base/voters.ts";

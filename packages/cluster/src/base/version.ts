@@ -14,12 +14,11 @@ export const NEWEST_CLUSTER_VERSION: ClusterVersion = 7;
 
 /**
  * The oldest version at which a node serves. Older directories open, and switch to this version first. Only nodes of
- * `MIN_RELEASE` or later can run beside this release.
+ * `OLDEST_NODE_RELEASE` or later can run beside this release.
  */
 export const MIN_CLUSTER_VERSION: ClusterVersion = 6;
-export const MIN_RELEASE = "0.6.0";
 
-/** The newest block encoder of `MIN_RELEASE`. */
+/** The newest block encoder of `OLDEST_NODE_RELEASE`. */
 export const MIN_ENCODER_VERSION: EncoderVersion = 3;
 
 /** Validates a version from a log or a stored state. Throws FORMAT_UNKNOWN if this release is too old for it. */

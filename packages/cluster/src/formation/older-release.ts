@@ -1,16 +1,15 @@
 /* Keeps nodes of releases before `MIN_CLUSTER_VERSION` out of the cluster. */
 
 import { type Connection, hasCode, RingtideError, VERSION } from "@ringtide/common";
-import { encodeMessage, Nothing } from "@ringtide/proto";
+import { encodeMessage, Nothing, OLDEST_NODE_RELEASE } from "@ringtide/proto";
 import { addressText, type NodeAddresses } from "../base/members.ts";
-import { MIN_RELEASE } from "../base/version.ts";
 
 const ECHO_TIMEOUT_MS = 1000;
 
 export function olderReleaseError(node: string): RingtideError {
   return new RingtideError(
     "UNSUPPORTED",
-    `${node} runs a release before ${MIN_RELEASE}, which cannot run beside ${VERSION}. Stop all nodes of such releases, and then start them with ${VERSION}. To upgrade without a stop, upgrade all nodes to ${MIN_RELEASE} first`,
+    `${node} runs a release before ${OLDEST_NODE_RELEASE}, which cannot run beside ${VERSION}. Stop all nodes of such releases, and then start them with ${VERSION}. To upgrade without a stop, upgrade all nodes to ${OLDEST_NODE_RELEASE} first`,
   );
 }
 

@@ -4,8 +4,9 @@
  */
 
 import { asRingtideError, Deadline, type NodeId, RingtideError, sleep, unlessAborted, VERSION } from "@ringtide/common";
+import { OLDEST_NODE_RELEASE } from "@ringtide/proto";
 import type { ClusterOptions } from "../base/options.ts";
-import { MIN_CLUSTER_VERSION, MIN_RELEASE } from "../base/version.ts";
+import { MIN_CLUSTER_VERSION } from "../base/version.ts";
 import type { IdentityFile } from "../formation/identity.ts";
 import { olderReleaseError } from "../formation/older-release.ts";
 import type { RunningCluster } from "./running-cluster.ts";
@@ -37,7 +38,7 @@ function isOlderHold(heldVersion: number | undefined): boolean {
 function olderHoldError(node: string): RingtideError {
   return new RingtideError(
     "CONFIG_CONFLICT",
-    `${node} has hold_upgrade_at with a release before ${MIN_RELEASE}, whose formats ${VERSION} cannot write. Remove that key on all nodes, or set it to ${MIN_RELEASE}. To keep the hold, start this node with its earlier release`,
+    `${node} has hold_upgrade_at with a release before ${OLDEST_NODE_RELEASE}, whose formats ${VERSION} cannot write. Remove that key on all nodes, or set it to ${OLDEST_NODE_RELEASE}. To keep the hold, start this node with its earlier release`,
   );
 }
 
@@ -82,12 +83,12 @@ async function requireNoOlderHold({ cluster, signal }: VersionWait): Promise<voi
 function reasonOfWait({ members, self, peers }: RunningCluster): string {
   const others = members.filter(({ id, isLost }) => id !== self && isLost !== true).map(({ id }) => id);
   const silent = others.filter((id) => peers.livenessOf(id) === undefined);
-  const start = `it serves no clients until the cluster has the formats of ${MIN_RELEASE} or later`;
+  const start = `it serves no clients until the cluster has the formats of ${OLDEST_NODE_RELEASE} or later`;
   if (silent.length === 0) return `${start}, which the leader of the meta group has to confirm`;
   const waitsForAll = others.some((id) => peers.livenessOf(id)?.clusterVersion === MIN_CLUSTER_VERSION);
   const advice = waitsForAll
-    ? `Nodes of ${MIN_RELEASE} wait for all members: start or remove the missing ones, or upgrade the others to ${VERSION}`
-    : `Start a majority of the nodes. If that is lost for good, run nodetool force-quorum with release ${MIN_RELEASE} first`;
+    ? `Nodes of ${OLDEST_NODE_RELEASE} wait for all members: start or remove the missing ones, or upgrade the others to ${VERSION}`
+    : `Start a majority of the nodes. If that is lost for good, run nodetool force-quorum with release ${OLDEST_NODE_RELEASE} first`;
   return `${start}, and there is no response from node ${silent.join(", ")}. ${advice}`;
 }
 

@@ -32,7 +32,7 @@ const MINIMUM: Versions = { encoderVersion: MIN_ENCODER_VERSION, clusterVersion:
 
 /**
  * A silent member counts as having the minimum versions, so that a dead node cannot block an upgrade for good. If it
- * returns with an older release, this release refuses it. Nodes of `MIN_RELEASE` would not, so none may be running.
+ * returns with an older release, this release refuses it. Nodes of `OLDEST_NODE_RELEASE` would not, so none may be running.
  */
 export function versionTasks(parts: VersionParts): readonly PeriodicTask[] {
   const { state, clock, livenessOf } = parts;

@@ -1,11 +1,6 @@
-import {
-  MIN_CLUSTER_VERSION,
-  MIN_RELEASE,
-  NEWEST_CLUSTER_VERSION,
-  type ReplicaStatus,
-  replicaIn,
-} from "@ringtide/cluster";
+import { MIN_CLUSTER_VERSION, NEWEST_CLUSTER_VERSION, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
 import { assert, type Config } from "@ringtide/common";
+import { OLDEST_NODE_RELEASE } from "@ringtide/proto";
 import { Violation } from "../checks/violation.ts";
 import type { Coverage } from "../coverage.ts";
 import type { SeedContext } from "../run-seed.ts";
@@ -75,7 +70,7 @@ class RepairRun {
       seed,
       world,
       changes: SETTINGS,
-      flags: this.#isHeld ? { hold_upgrade_at: MIN_RELEASE } : {},
+      flags: this.#isHeld ? { hold_upgrade_at: OLDEST_NODE_RELEASE } : {},
     });
     this.cluster = cluster;
     this.group = new FaultyGroup(cluster, faults);
