@@ -116,6 +116,16 @@ groups:
             Enlarge the file system or move other files away. The node then resumes automatically. Clients are not
             affected while a majority of each group has space.
 
+      - alert: RingtideTenantOutOfSpace
+        expr: ringtide_tenant_rejected{limit="disk"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} is short of disk space and rejects inserts of {{ $labels.tenant }}"
+          description: >-
+            That tenant holds over half of the node's data. Delete some of it, shorten its TTL or enlarge the file
+            system. Its inserts then resume automatically.
+
       - alert: RingtideDiskFillsUp
         expr: predict_linear(ringtide_disk_free_bytes[6h], 86400) < 0 and ringtide_disk_level == 0
         for: 1h
@@ -241,7 +251,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Node {{ $labels.instance }} has reached max_series, so new series are rejected"
+          summary: "Node {{ $labels.instance }} has reached max_series, so its largest tenants get no new series"
           description: >-
             Existing series still accept writes. nodetool doctor names the tag with the most values. Correct its sender
             and delete those series, or raise max_series.
@@ -280,7 +290,7 @@ groups:
         annotations:
           summary: "A certificate of node {{ $labels.instance }} expires within 30 days"
           description: >-
-            nodetool doctor names the certificate. Renew it, or nodes and clients will be unable to connect.
+            nodetool doctor names the certificate. Renew it, or clients will be unable to connect.
 
       # Uses the last known value, because an expired certificate also makes scrapes fail.
       - alert: RingtideCertificateExpired
@@ -298,7 +308,7 @@ groups:
         annotations:
           summary: "A certificate of node {{ $labels.instance }} is not valid yet"
           description: >-
-            New TLS connections between nodes fail. Check the node's clock.
+            New TLS connections fail. Check the node's clock.
 
       - alert: RingtideClientConnectionsUsedUp
         expr: ringtide_client_connections > 0.9 * ringtide_client_connections_limit

@@ -10,9 +10,12 @@ export interface Violation {
   readonly to: string;
 }
 
-/** Code that may import `node:` modules. All other code uses the environment interfaces, so that it can be simulated. */
+/**
+ * Code that may import `node:` modules. All other code uses the environment interfaces, so that it can be simulated.
+ * `secrets.ts` only derives keys, which is deterministic.
+ */
 const ADAPTERS =
-  /^packages\/((common\/src\/node|backup|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|tables|testkit)\/|iotdb\/src\/endpoint\.ts$|ingest\/src\/mqtt\/endpoint\.ts$)/;
+  /^packages\/((common\/src\/node|backup|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|tables|testkit)\/|iotdb\/src\/endpoint\.ts$|ingest\/src\/mqtt\/endpoint\.ts$|cluster\/src\/formation\/secrets\.ts$)/;
 
 /** Returns a file's package and, for source files, the folder or file directly in `src`. */
 function placeOf(path: string): { readonly name: string | undefined; readonly folder: string | undefined } {

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { createAuthority, createCertificate } from "@ringtide/certs";
 import { addressOf } from "@ringtide/cli";
 import { type DoctorReport, operate } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
@@ -11,6 +7,7 @@ import { canTest } from "../robustness/support/capabilities.ts";
 import { Cluster } from "../robustness/support/cluster.ts";
 import { Namespaces } from "../robustness/support/namespaces.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { ACROSS_MACHINES } from "../robustness/support/settings.ts";
 
 /** Each node has its own address. */
 const HTTP_PORT = 18_080;
@@ -22,22 +19,9 @@ const STALL_MS = 8000;
 /** Longer than the keepalive takes to replace a stuck connection. */
 const HOLD_SECONDS = 12;
 
-async function tlsSettings(network: Namespaces): Promise<Record<string, string>> {
-  const directory = mkdtempSync(join(tmpdir(), "ringtide-tls-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const validity = { fromMs: Date.now() - 60_000, days: 365 };
-  const authority = await createAuthority(validity);
-  const hosts = [1, 2, 3].map((node) => network.hostOf(node));
-  const { certificate, key } = await createCertificate(authority, hosts, validity);
-  const contents = { tls_certificate: certificate, tls_key: key, tls_authorities: authority.certificate };
-  for (const [name, text] of Object.entries(contents)) writeFileSync(join(directory, name), text);
-  return { tls: "optional", ...Object.fromEntries(Object.keys(contents).map((name) => [name, join(directory, name)])) };
-}
-
-async function started(usesTls: boolean): Promise<{ readonly cluster: Cluster; readonly network: Namespaces }> {
+async function started(): Promise<{ readonly cluster: Cluster; readonly network: Namespaces }> {
   const network = new Namespaces();
-  const tls = usesTls ? await tlsSettings(network) : {};
-  const settings = { http_port: String(HTTP_PORT), http_needs_password: "false", ...tls };
+  const settings = { ...ACROSS_MACHINES, http_port: String(HTTP_PORT) };
   const cluster = await Cluster.start({ program: "server", network, settings });
   onTestFinished(() => cluster.end());
   await eventually("node 1 leads a data group", async () => (await cluster.groupsLedBy(1)).join().includes("data"));
@@ -83,17 +67,12 @@ async function linkProblems({ rpc }: NodeProcess): Promise<string[]> {
 type Begin = (network: Namespaces, other: number, dataPort: number) => Promise<void>;
 
 describe.runIf(canTest("links that carry only heartbeats", "packet filters"))("three nodes", () => {
-  it.each<[string, boolean, Begin, RegExp]>([
-    ["receives no large packets", false, (network, other) => network.dropLargePackets(other, 1), /MTU/],
-    ["sends no large packets, with TLS", true, (network, other) => network.dropLargePackets(1, other), /MTU/],
-    [
-      "has a blocked data port",
-      false,
-      (network, other, port) => network.blockPort(other, 1, port),
-      /its port.*firewall/,
-    ],
-  ])("keep serving while one %s, and report it", async (name, usesTls, begin, cause) => {
-    const { cluster, network } = await started(usesTls);
+  it.each<[string, Begin, RegExp]>([
+    ["receives no large packets", (network, other) => network.dropLargePackets(other, 1), /MTU/],
+    ["sends no large packets", (network, other) => network.dropLargePackets(1, other), /MTU/],
+    ["has a blocked data port", (network, other, port) => network.blockPort(other, 1, port), /its port.*firewall/],
+  ])("keep serving while one %s, and report it", async (name, begin, cause) => {
+    const { cluster, network } = await started();
     const writeAtOthers = () => Promise.all(cluster.nodes.slice(1).map((node) => write(node)));
     await Promise.all([2, 3].map((other) => begin(network, other, cluster.node(1).spec.ports.data)));
     const startMs = performance.now();
@@ -118,7 +97,7 @@ describe.runIf(canTest("links that carry only heartbeats", "packet filters"))("t
   });
 
   it("do not mistake a saturated link of 1 Mbit/s for a blocked one", async () => {
-    const { cluster, network } = await started(false);
+    const { cluster, network } = await started();
     await network.limitRate(1, 1000);
     // Each request occupies the link for 5 s, so it may time out.
     for (let round = 0; round < 3; round++) expect(await send(cluster.node(2), 25_000)).toMatch(/^(204|503)/);

@@ -7,6 +7,7 @@ import { Load } from "../robustness/support/load.ts";
 import { Namespaces } from "../robustness/support/namespaces.ts";
 import { cutLeadersOff, PARTITIONS } from "../robustness/support/partitions.ts";
 import { Proxies } from "../robustness/support/proxies.ts";
+import { ACROSS_MACHINES } from "../robustness/support/settings.ts";
 import { SmallDisk } from "../robustness/support/small-disk.ts";
 import { verify } from "../robustness/support/verify.ts";
 
@@ -35,7 +36,7 @@ describe("the server", () => {
     "replaces a leader that is isolated, cannot send, or cannot receive",
     async () => {
       const network = new Namespaces();
-      cluster = await Cluster.start({ program: "server", network });
+      cluster = await Cluster.start({ program: "server", network, settings: ACROSS_MACHINES });
       const took = await cutLeadersOff(cluster, network, WAYS);
       console.log(`others led after, ms: ${JSON.stringify(took)}`);
       expect(Object.keys(took)).toEqual([...WAYS]);
@@ -63,7 +64,7 @@ it.runIf(canTest("a slow network with losses between machines of their own", "na
   "replaces partitioned leaders while the rest of the network is slow and loses packets",
   async () => {
     const network = new Proxies(new Namespaces());
-    cluster = await Cluster.start({ program: "failpoints", network });
+    cluster = await Cluster.start({ program: "failpoints", network, settings: ACROSS_MACHINES });
     const { nodes } = cluster;
     const slowDown = () => {
       for (const from of nodes)

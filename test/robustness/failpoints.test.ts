@@ -43,10 +43,10 @@ const SHORT: readonly string[] = [
 ];
 
 /**
- * How often each step occurs during formation. The identity file is written three times: for the UUID, for the record,
- * and after the log and the store are created.
+ * How often each step occurs during formation. The identity file is written four times: for the UUID, for the secret, for
+ * the record, and after the log and the store are created.
  */
-const FORMATION_HITS: Readonly<Record<string, number>> = { "identity.replace": 3, "group.dir.make": 3 };
+const FORMATION_HITS: Readonly<Record<string, number>> = { "identity.replace": 4, "group.dir.make": 3 };
 
 const results: RunResult[] = [];
 const kills = (): Kill[] => results.flatMap((result) => [...result.kills]);

@@ -39,7 +39,7 @@ export class CountingQuery {
 
   async #shown(column: string): Promise<unknown> {
     const result = await this.#session.execute("SHOW CONTINUOUS QUERIES");
-    const [row] = await result.toArray();
+    const row = (await result.toArray()).find(({ values }) => values[0] === "counting");
     return row?.values[result.columns.findIndex(({ name }) => name === column)];
   }
 

@@ -1,7 +1,9 @@
 /** Nodes that a test starts one by one, to observe them before they serve clients. */
 import { rmSync } from "node:fs";
+import { isLoopback } from "@ringtide/common";
 import { onTestFinished } from "vitest";
 import { createNodes, type NodeProcess } from "../robustness/support/node-process.ts";
+import { ACROSS_MACHINES } from "../robustness/support/settings.ts";
 import { portsFor } from "./ports.ts";
 import { PROJECT, temporaryDirectory } from "./scripts.ts";
 
@@ -14,6 +16,8 @@ export async function nodesOn<const Hosts extends readonly string[]>(
   seeds: number = hosts.length,
 ): Promise<{ readonly directory: string; readonly nodes: { [Index in keyof Hosts]: NodeProcess } }> {
   const directory = temporaryDirectory();
+  // A node cannot know that a name will resolve to loopback.
+  const hasNames = hosts.some((host) => !isLoopback(host));
   const nodes = createNodes({
     program: "script",
     directory,
@@ -25,6 +29,7 @@ export async function nodesOn<const Hosts extends readonly string[]>(
       http_port: String(rpc + 1),
       rpc_port: "0",
       default_replica_num: String(seeds),
+      ...(hasNames && { internal_secret: ACROSS_MACHINES.internal_secret }),
     }),
   });
   onTestFinished(async () => {

@@ -43,6 +43,8 @@ it.for(releasedDirectories().filter(({ name }) => name.includes("three-nodes")))
     const restored = await restoreCluster({ nodes: 1, words: ["--from", store], flags: upgraded.flags });
     onTestFinished(() => endTestCluster(restored));
     await expectAnswers(restored, released.answers);
+    const { formation } = JSON.parse(readFileSync(`${restored.directory}/node-1/data/identity.json`, "utf8"));
+    expect(formation.restoredAtVersion, "a restored cluster is closed like a new one").toBeGreaterThanOrEqual(7);
     expect(formedAtVersion(restored.directory), "clients of IoTDB name series as they did in the old cluster").toBe(
       formedAt,
     );

@@ -192,6 +192,7 @@ describe("the installed command", () => {
       "demo-plant",
       "add-receiver",
       "set-root-password",
+      "secret",
       "setup",
       "sync",
       "stop-sync",

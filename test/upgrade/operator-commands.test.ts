@@ -11,7 +11,7 @@ interface Request {
 }
 
 /** The commands that the previous release does not have. */
-const ADDED_SINCE: readonly string[] = [];
+const ADDED_SINCE: readonly string[] = ["rotateSecret", "rotation"];
 /** A valid value for each field of any command. */
 const VALID = {
   node: 1,

@@ -1,14 +1,17 @@
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { NO_TIMEOUTS } from "../support/cluster.ts";
-import { releasedNodes } from "./support/released-nodes.ts";
+import { hasSwitchedTo, releasedNodes } from "./support/released-nodes.ts";
 import { PREVIOUS } from "./support/releases.ts";
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `d${i}`);
 
 it("replicas of the release hide the same rows when a query sends only the TTLs of its paths", async () => {
   const { nodes } = await releasedNodes(PREVIOUS.commit);
-  await Promise.all(nodes.map((node, i) => node.startAs(i === 0 ? "today" : "released")));
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  await expect.poll(() => hasSwitchedTo(PREVIOUS.clusterVersion, nodes)).toBe(true);
+  await nodes[0]?.stop();
+  await nodes[0]?.startAs("today");
   const sessions = await Promise.all(nodes.map((node) => connect({ addresses: [node.rpc], ...NO_TIMEOUTS })));
   onTestFinished(async () => void (await Promise.all(sessions.map((session) => session.close()))));
   const [today] = sessions;

@@ -86,7 +86,7 @@ export class RaftHost {
     this.#health = new NodeHealth({
       ...ports,
       syncs: { oldestPendingMs: () => 0, medianSyncMs: () => undefined },
-      diskWatch: { level: 0, isLogFull: () => false },
+      diskWatch: { level: 0, isLogFull: () => false, rejectedTenant: undefined },
       tickMs: options.tickMs,
       encoderVersion: NEWEST_ENCODER_VERSION,
       clusterVersion: NEWEST_CLUSTER_VERSION,

@@ -14,6 +14,7 @@ import {
   type OperatorResponse,
   probeNodeRelease,
   RingRequest,
+  relayMetadata,
   type SiteReport,
 } from "@ringtide/proto";
 import { netOf } from "./client-net.ts";
@@ -124,7 +125,7 @@ const COMPARE_TIMEOUT_MS = 150_000;
 const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 
 /** Connection options for administrative calls. `user` is needed only if the cluster has passwords. */
-export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password"> & {
+export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password" | "relaysFor"> & {
   /** How long to wait for the response. The default depends on the call. */
   readonly timeoutMs?: number;
 };
@@ -163,11 +164,11 @@ async function ask<T>(
   options: AskOptions = {},
   defaultTimeoutMs = TIMEOUT_MS,
 ): Promise<T> {
-  const { user, password, timeoutMs = defaultTimeoutMs, ...network } = options;
+  const { user, password, relaysFor, timeoutMs = defaultTimeoutMs, ...network } = options;
   const used = netOf(network, systemClock);
   const connection = used.connect(address, {
     service: CLIENT_SERVICE,
-    metadata: callerMetadata(user, password),
+    metadata: { ...callerMetadata(user, password), ...relayMetadata(relaysFor) },
     maxMessageBytes: MAX_REPLY_BYTES,
     connectTimeoutMs: TIMEOUT_MS,
   });

@@ -1,7 +1,10 @@
-import { type Address, addressText, type Clock, type Random, randomId } from "@ringtide/common";
+import { type Address, addressText, type Clock, hexText, type Random, randomId } from "@ringtide/common";
 import { holdingClock, systemRandom } from "@ringtide/common/node";
+import { relayMetadata, SESSION_KEY } from "@ringtide/proto";
 import { type NetworkOptions, netOf } from "./client-net.ts";
 import { Session } from "./session.ts";
+
+const KEY_BYTES = 16;
 
 export interface ConnectOptions extends NetworkOptions {
   /** Nodes to contact first, as `host:port`. The session discovers the other nodes from them. */
@@ -14,6 +17,8 @@ export interface ConnectOptions extends NetworkOptions {
   readonly zone?: string;
   /** Name of this client in the node's lists and logs. */
   readonly clientName?: string;
+  /** For gateways: the address of the client on another machine for which this session logs in. */
+  readonly relaysFor?: string | undefined;
   /** How long `connect` retries if attempts time out. Refusals alone are not retried. Default: 5 s. */
   readonly openTimeoutMs?: number;
   /**
@@ -29,11 +34,14 @@ export interface ConnectOptions extends NetworkOptions {
 export async function connect(options: ConnectOptions): Promise<Session> {
   const clock = options.clock ?? holdingClock;
   const random = options.random ?? systemRandom;
+  // The key is a secret, so it never comes from a seeded source.
+  const key = hexText(systemRandom.bytes(KEY_BYTES));
   const session = new Session({
     net: netOf(options, clock),
     clock,
     random,
     session: randomId(random),
+    metadata: { [SESSION_KEY]: key, ...relayMetadata(options.relaysFor) },
     clientName: options.clientName ?? "ringtide-client",
     zone: options.zone ?? "",
     user: options.user ?? "",

@@ -32,6 +32,8 @@ export interface LinkSettings {
   readonly net: Net;
   readonly clock: Clock;
   readonly session: number;
+  /** Sent with every call. */
+  readonly metadata: Readonly<Record<string, string>>;
   readonly clientName: string;
   readonly zone: string;
   readonly user: string;
@@ -64,7 +66,7 @@ export class NodeLink {
     this.#clusterCheck = clusterCheck;
     const options = {
       service: CLIENT_SERVICE,
-      metadata: {},
+      metadata: settings.metadata,
       maxMessageBytes: MAX_MESSAGE_BYTES,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
     };

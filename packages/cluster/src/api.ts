@@ -3,6 +3,7 @@ import type { OwnSchema } from "@ringtide/engine";
 import type { FormationRecord } from "./base/members.ts";
 import type { NodeStatus } from "./base/status.ts";
 import type { Widening, WideningReport } from "./base/widening.ts";
+import type { ConsoleCalls } from "./coordinator/console-calls.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { DevicePlace } from "./coordinator/data-router.ts";
 import type { DeviceWrite, PatternDeletion, Written } from "./coordinator/device-write.ts";
@@ -61,13 +62,14 @@ export interface ClusterApi {
     | "isAlive"
     | "usage"
   >;
-  readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
+  readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority" | "isConfirmed">;
   readonly time: Pick<
     ClusterTime,
     "nowMs" | "nowTicks" | "known" | "agreedMs" | "trustedMs" | "isSure" | "clocksAgree" | "doubt"
   >;
   readonly expiry: { readonly defaultTtlMs: number | undefined; readonly createsSeries: boolean };
   readonly queries: NodeQueries;
+  readonly consoleCalls: ConsoleCalls;
   readonly self: NodeId;
   readonly record: FormationRecord;
   /** Records the source clusters that sync rows to this node. */

@@ -48,9 +48,11 @@ export {
   type NodeSettings,
   type NodeStatus,
   type OpenFilesStatus,
+  type OtherMachinesStatus,
   type ReceiversStatus,
   type ReplicaStatus,
   replicaIn,
+  type SecretStatus,
 } from "./base/status.ts";
 export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
 export {
@@ -71,6 +73,15 @@ export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
 export { DataFileDescriptors } from "./disks/open-files.ts";
 export type { RestorePlan } from "./formation/restored.ts";
+export { readClusterSecret, SECRET_FILE } from "./formation/secret-file.ts";
+export {
+  checkNewSecret,
+  newClusterSecret,
+  peerKeyOf,
+  type Secrets,
+  secretIdOf,
+  secretInUse,
+} from "./formation/secrets.ts";
 export { type GroupBudgets, groupShares } from "./group/group-host.ts";
 export { openCore } from "./group/open-core.ts";
 export { RaftGroup } from "./group/raft-group.ts";
@@ -102,7 +113,13 @@ export {
   MAX_CONTINUOUS_SQL_LENGTH,
   type ReplacedPart,
 } from "./meta/continuous-command.ts";
-export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
+export {
+  type ContinuousQuery,
+  isNews,
+  queriesOfUser,
+  type StoredRule,
+  withEarlierProgress,
+} from "./meta/continuous-queries.ts";
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
 export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
 export { MetaStore } from "./meta/meta-store.ts";

@@ -151,6 +151,11 @@ export const ERRORS = {
     300,
     "The receiver did not accept the test message. Check `alert_receivers_file`.",
   ),
+  USER_OWNS_QUERIES: wrongData(
+    2026,
+    411,
+    "Dropping the user would stop alerts or continuous queries. Run REASSIGN OWNED, or drop them first.",
+  ),
   TEMPLATE_NOT_FOUND: wrongData(2030, 321, "The template does not exist."),
   TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),
   TEMPLATE_IN_USE: wrongData(2032, 326, "The template is still set or in use. See docs/templates.md."),
@@ -168,7 +173,7 @@ export const ERRORS = {
   SERIES_LIMIT: wrongData(
     2050,
     303,
-    "A node has reached max_series, so new series are rejected. Delete series or raise the limit. See docs/series-limit.md.",
+    "A node has reached max_series, and rejects the new series of this tenant. Delete series or raise the limit. See docs/series-limit.md.",
   ),
   DELETION_NOT_FOUND: wrongData(
     2060,
@@ -328,7 +333,7 @@ export const ERRORS = {
   DISK_FULL: spec(
     5003,
     413,
-    "A disk is full, or has less free space than disk_low_water_bytes. Writes resume once you free space.",
+    "A disk is full, or has less free space than disk_low_water_bytes, or twice that for a tenant that holds most of the data. Writes resume once you free space.",
   ),
   DISK_IO: spec(
     5004,

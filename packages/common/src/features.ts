@@ -16,6 +16,18 @@ const FEATURES = {
   resumedUndo: 7,
   /** A deletion by value can have ranges of several consecutive rows. */
   deletedRuns: 7,
+  /** Other machines need a password on all client ports. */
+  closedClientPorts: 7,
+  /** Nodes call each other with a key that is derived from the cluster secret, and can rotate it. */
+  clusterSecret: 7,
+  /** The meta group keeps tokens, including the logins of the console. */
+  tokens: 7,
+  /** Alert rules and continuous queries can be given to another user. */
+  reassignedQueries: 7,
+  /** The limits on series and disk space refuse single tenants. */
+  tenantLimits: 7,
+  /** A query fragment names its user, so that a replica's memory limit refuses the user who holds most. */
+  fragmentUsers: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

@@ -1,4 +1,6 @@
+import { hexText } from "./bytes.ts";
 import { RingtideError } from "./errors.ts";
+import type { Random } from "./ports/index.ts";
 
 /** The privileges that apply to a path and everything below it, in the order in which IoTDB lists them. */
 export const PATH_PRIVILEGES = [
@@ -110,7 +112,7 @@ const MAX_NAME_LENGTH = 64;
 const MAX_PASSWORD_LENGTH = 256;
 
 /** Throws ACCESS_INVALID for a name that is too long, or that could be mistaken for another one. */
-export function checkAccessName(what: "user" | "role", name: string): void {
+export function checkAccessName(what: "user" | "role" | "token", name: string): void {
   const isFine =
     name.length >= 1 && name.length <= MAX_NAME_LENGTH && name === name.trim() && !/[\p{C}\p{Zl}\p{Zp}]/u.test(name);
   if (isFine) return;
@@ -126,6 +128,19 @@ export function checkPassword(password: string): void {
   throw new RingtideError("ACCESS_INVALID", `a password needs 4 to ${MAX_PASSWORD_LENGTH} characters`);
 }
 
+/** Root's password in a new cluster, as in IoTDB. It counts as no password. */
+export const INITIAL_PASSWORD = "root";
+
+/** Like `checkPassword`, for a new password of root. */
+export function checkRootPassword(password: string): void {
+  checkPassword(password);
+  if (password !== INITIAL_PASSWORD) return;
+  throw new RingtideError(
+    "ACCESS_INVALID",
+    "root cannot keep its initial password, which everybody knows: choose another",
+  );
+}
+
 /**
  * Returns the salt of a credential, `scrypt$N$r$p$SALT$KEY`, or the whole string if it has another form. Each new
  * password gets a new salt, which is kept when the credential is upgraded to stronger parameters.
@@ -137,4 +152,23 @@ export function saltOf(credential: string): string {
 /** True if both credentials stem from the same password, and it was not set again in between. */
 export function isSamePassword(a: string | undefined, b: string | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && saltOf(a) === saltOf(b));
+}
+
+const TOKEN_BYTES = 32;
+/** Also matches a token that has lost or gained a few characters, but no name or password that a person chose. */
+const TOKEN = /rt_[0-9A-Za-z]{40,}/g;
+const ONLY_TOKEN = new RegExp(`^${TOKEN.source}$`);
+
+export function newToken(random: Random): string {
+  return `rt_${hexText(random.bytes(TOKEN_BYTES))}`;
+}
+
+/** True if the text has the form of a token from CREATE TOKEN. */
+export function isToken(text: string): boolean {
+  return ONLY_TOKEN.test(text);
+}
+
+/** Masks everything that has the form of a token, for text that is logged, saved or shown. Positions do not move. */
+export function withoutTokens(text: string): string {
+  return text.replace(TOKEN, ({ length }) => "rt_".padEnd(length, "*"));
 }

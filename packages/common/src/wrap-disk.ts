@@ -6,7 +6,7 @@ export function wrapDisk(inner: Disk, changes: Partial<Disk>): Disk {
   return {
     open: (path, mode) => inner.open(path, mode),
     readFile: (path) => inner.readFile(path),
-    replaceFile: (path, content) => inner.replaceFile(path, content),
+    replaceFile: (path, content, options) => inner.replaceFile(path, content, options),
     rename: (from, to) => inner.rename(from, to),
     link: (existing, added) => inner.link(existing, added),
     unlink: (path) => inner.unlink(path),

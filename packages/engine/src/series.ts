@@ -101,6 +101,8 @@ export interface OwnSchema extends SchemaView {
   readonly sizeBytes: number;
   /** How many additional series the long device paths and measurement names count as under max_series. */
   readonly nameWeight: number;
+  /** `seriesCount` and `nameWeight` together, for each tenant that has series. */
+  seriesByTenant(): Iterable<readonly [tenant: string, series: number]>;
   /** The paths of all devices, unsorted. An iteration may go on while devices are added and removed. */
   devicePaths(): Iterable<string>;
   /** `deviceIdOf` returns undefined unless all series of the layout exist with matching types. */

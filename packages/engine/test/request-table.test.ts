@@ -45,6 +45,13 @@ describe("request table", () => {
     expect(effects()).toBe(3);
   });
 
+  it("does not reveal the id of a session, which the HTTP requests of all users may share", () => {
+    const { ask } = counted();
+    const outcome = ask(request(987_654_321, 1, { acknowledged: 1 }));
+    expect(outcome).toEqual(lost);
+    expect(JSON.stringify(outcome)).not.toContain("987654321");
+  });
+
   it("drops the oldest outcome of a full session, and then answers OUTCOME_UNKNOWN", () => {
     const { ask, effects } = counted();
     for (let sequence = 1; sequence <= 5; sequence++) ask(request(1, sequence));

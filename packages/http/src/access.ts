@@ -1,18 +1,17 @@
-import { isIP, type Socket } from "node:net";
-import { isLoopback, RingtideError } from "@ringtide/common";
+import { isIP } from "node:net";
+import { asRingtideError, RingtideError } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "./route.ts";
 
 /** Who may use the routes that need a login. */
 export interface AccessRules {
   /** `http_origins`. */
   readonly origins: readonly string[];
-  /** `http_needs_password`. */
-  readonly needsPassword: boolean;
+  /** Rejects if the request's machine may not be served without a password. */
+  readonly admitWithoutPassword: (request: HttpRequest) => Promise<void>;
   /** The host names of the cluster's nodes. */
   readonly nodeNames: readonly string[];
 }
 
-export const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"] as const;
 const PREFLIGHT_SECONDS = 600;
 /** Longer header values are truncated in messages. */
 const MAX_SHOWN = 100;
@@ -62,12 +61,12 @@ export class Access {
   }
 
   /** Returns the refusal unless the request may be served without a password. */
-  untrusted(request: HttpRequest, socket: Socket): RingtideError | undefined {
-    const isLocal = isSameMachine(socket) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
-    if (this.#rules.needsPassword && !isLocal)
-      return refusal(
-        "root has its initial password, so this node serves only its own machine, and not through a proxy: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false",
-      );
+  async untrusted(request: HttpRequest): Promise<RingtideError | undefined> {
+    try {
+      await this.#rules.admitWithoutPassword(request);
+    } catch (error) {
+      return asRingtideError(error);
+    }
     // A foreign page becomes the same origin if its own DNS name is made to resolve to this node.
     const host = canonicalHost((request.header("host") ?? "").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1"));
     if (isIP(host) !== 0 || !host.includes(".") || host.endsWith(".localhost") || this.#hosts.has(host))
@@ -95,15 +94,6 @@ export function mayBeFromBrowser(request: HttpRequest): boolean {
 
 function canonicalHost(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
-}
-
-/** True if the peer of a connection is on this machine. */
-export function isSameMachine({
-  remoteAddress,
-  localAddress,
-}: Pick<Socket, "remoteAddress" | "localAddress">): boolean {
-  if (remoteAddress === undefined) return false;
-  return remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ""));
 }
 
 function refusal(message: string): RingtideError {

@@ -1,4 +1,4 @@
-import { bytesText, deferred, RingtideError } from "@ringtide/common";
+import { bytesText, deferred, RingtideError, UserShares } from "@ringtide/common";
 
 /** Streamed bodies wait above this share of the limit, so that a write load leaves room for statements. */
 const STREAM_SHARE = 1 / 2;
@@ -9,15 +9,25 @@ const SMALL_STREAM_SHARE = 3 / 4;
 const SMALL_BODY_SHARE = 1 / 256;
 /**
  * This many streamed bodies may exceed that share. Otherwise bodies that are partly read could all wait for each other.
- * With two, one is parsed while the other is written.
+ * With two, one is parsed while the other is written. One more may do so for a user who has none of them.
  */
 const MAX_EXEMPT = 2;
 
-/** Limits the bytes of request bodies that a node holds at once, over all its HTTP ports. */
+/** A request. Its user must not change while it holds bytes. */
+interface BodyHolder {
+  readonly user: string;
+}
+
+/**
+ * Limits the bytes of request bodies that a node holds at once, over all its HTTP ports. At each limit, the user who holds
+ * most waits or is refused first.
+ */
 export class BodyBudget {
   readonly #limitBytes: number;
   /** The bytes that each exempt request took above the share. They do not count against other requests. */
-  readonly #exempt = new Map<object, number>();
+  readonly #exempt = new Map<BodyHolder, number>();
+  /** All other bytes. */
+  readonly #counted = new UserShares();
   #usedBytes = 0;
   #released = deferred<void>();
 
@@ -35,35 +45,45 @@ export class BodyBudget {
   }
 
   /** Throws OVERLOADED above the limit. A request that is alone may exceed it, or it could never succeed. */
-  take(bytes: number, heldBytes: number): void {
-    const countedBytes = this.#countedBytes();
-    if (countedBytes + bytes > this.#limitBytes && countedBytes > heldBytes) throw this.overloaded();
+  take({ user }: BodyHolder, bytes: number, heldBytes: number): void {
+    const counted = this.#counted;
+    if (counted.exceeds(user, bytes, this.#limitBytes) && counted.total > heldBytes) throw this.overloaded();
+    counted.add(user, bytes);
     this.#usedBytes += bytes;
   }
 
   /** Takes bytes for a streamed body. Returns false if the request must wait for `released` and try again. */
-  takeStreamed(request: object, bytes: number, heldBytes: number, declaredBytes = 0): boolean {
-    const countedBytes = this.#countedBytes();
+  takeStreamed(request: BodyHolder, bytes: number, heldBytes: number, declaredBytes = 0): boolean {
+    const { user } = request;
+    const counted = this.#counted;
     const isSmall = Math.max(declaredBytes, heldBytes + bytes) <= this.#limitBytes * SMALL_BODY_SHARE;
-    const waitsToStart = !isSmall && heldBytes === 0 && countedBytes > this.#limitBytes * START_SHARE;
-    if (waitsToStart || countedBytes + bytes > this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE)) {
-      if (this.#exempt.size >= MAX_EXEMPT && !this.#exempt.has(request)) return false;
+    const waitsToStart = !isSmall && heldBytes === 0 && counted.exceeds(user, 0, this.#limitBytes * START_SHARE);
+    if (
+      waitsToStart ||
+      counted.exceeds(user, bytes, this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE))
+    ) {
+      if (!this.#mayBeExempt(request)) return false;
       this.#exempt.set(request, (this.#exempt.get(request) ?? 0) + bytes);
-    }
+    } else counted.add(user, bytes);
     this.#usedBytes += bytes;
     return true;
   }
 
-  #countedBytes(): number {
-    return this.#exempt.values().reduce((bytes, exemptBytes) => bytes - exemptBytes, this.#usedBytes);
+  #mayBeExempt(request: BodyHolder): boolean {
+    const exempt = this.#exempt;
+    if (exempt.size < MAX_EXEMPT || exempt.has(request)) return true;
+    return exempt.size === MAX_EXEMPT && !exempt.keys().some(({ user }) => user === request.user);
   }
 
-  give(request: object, bytes: number): void {
+  give(request: BodyHolder, bytes: number): void {
     if (bytes === 0) return;
     this.#usedBytes -= bytes;
     const exemptBytes = (this.#exempt.get(request) ?? 0) - bytes;
     if (exemptBytes > 0) this.#exempt.set(request, exemptBytes);
-    else this.#exempt.delete(request);
+    else {
+      this.#exempt.delete(request);
+      this.#counted.add(request.user, exemptBytes);
+    }
     this.#released.resolve();
     this.#released = deferred();
   }

@@ -1,6 +1,5 @@
 import { constants, crc32, deflateRawSync } from "node:zlib";
-import { type Clock, isLoopback, Pacer } from "@ringtide/common";
-import { PROXY_HEADERS } from "./access.ts";
+import { type Clock, hostOfPeer, isLoopback, Pacer, PROXY_HEADERS } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "./route.ts";
 
 /** A shorter body fits into one packet anyway. */
@@ -49,7 +48,7 @@ const stored: Encoder = (piece) => {
  */
 function encoderFor(request: HttpRequest, bodyBytes: number): Encoder {
   if (ASKS_EXPLICITLY.test(request.header("user-agent") ?? "")) return deflated;
-  const host = request.from.slice(0, request.from.lastIndexOf(":")).replace("::ffff:", "");
+  const host = hostOfPeer(request.from);
   const isLocal = isLoopback(host) && SIGNS_OF_A_PROXY.every((name) => request.header(name) === undefined);
   return isLocal || bodyBytes < MIN_DEFLATED_BYTES ? stored : deflated;
 }

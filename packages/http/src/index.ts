@@ -1,4 +1,4 @@
-export { isSameMachine, mayBeFromBrowser } from "./access.ts";
+export { mayBeFromBrowser } from "./access.ts";
 export { BodyBudget } from "./body-budget.ts";
 export { acceptsGzip } from "./compression.ts";
 export { credentialsOf, isFromConsole } from "./credentials.ts";

@@ -36,6 +36,7 @@ export class IncomingRequest implements HttpRequest {
   #isRead = false;
   #isReleased = false;
   #heldBytes = 0;
+  #user = "";
 
   constructor(message: IncomingMessage, target: Target, parts: RequestParts) {
     const { method, socket } = message;
@@ -48,6 +49,15 @@ export class IncomingRequest implements HttpRequest {
     this.#message = message;
     this.#parts = parts;
     this.#wait = new ClientWait(parts.clock);
+  }
+
+  /** The user who is charged for the body. It is empty for a body that the login itself reads. */
+  get user(): string {
+    return this.#user;
+  }
+
+  noteLogIn(user: string): void {
+    if (!this.#isRead) this.#user = user;
   }
 
   get signal(): AbortSignal {
@@ -172,7 +182,7 @@ export class IncomingRequest implements HttpRequest {
   #hold(bytes: number): void {
     if (this.#isReleased) throw answered();
     if (bytes === 0) return;
-    this.#parts.budget.take(bytes, this.#heldBytes);
+    this.#parts.budget.take(this, bytes, this.#heldBytes);
     this.#heldBytes += bytes;
   }
 

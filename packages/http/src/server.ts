@@ -8,6 +8,7 @@ import {
   deferred,
   RingtideError,
   sleep,
+  UserShares,
   yieldTurn,
 } from "@ringtide/common";
 import type { OpenEndpointPort, Port } from "@ringtide/rpc";
@@ -42,6 +43,7 @@ export interface HttpServerOptions<Caller> {
   /** Called once, if the port opens. */
   readonly routes: () => readonly Route<Caller>[];
   readonly logIn: (request: HttpRequest, hasDeadline: boolean) => Promise<LoggedIn<Caller>>;
+  readonly userOf: (caller: Caller) => string;
   readonly access: AccessRules;
   readonly limits: HttpLimits;
   readonly budget: BodyBudget;
@@ -54,7 +56,12 @@ interface Exchange {
   readonly response: ServerResponse;
   readonly target: Target;
   readonly probe: DisconnectProbe;
+  /** The user whose share the request counts against. */
+  user: string | undefined;
 }
+
+/** Requests above the port's limit, for other users. The rest of the reserved connections stays for probes. */
+const RESERVE_REQUESTS = RESERVE_CONNECTIONS / 2;
 
 function shuttingDown(): RingtideError {
   return new RingtideError("SHUTTING_DOWN", "this node is stopping: use another node");
@@ -70,6 +77,8 @@ export class HttpServer<Caller> {
   readonly #heads: HeadBudget;
   /** The requests in progress on routes that need a login. */
   readonly #admitted = new Set<Exchange>();
+  /** The number of those that have logged in, by user. */
+  readonly #requests = new UserShares();
   /** Those of them whose responses never end by themselves. */
   readonly #endless = new Map<Exchange, { readonly route: UserRoute<Caller>; readonly close: () => void }>();
   /** Set once the server drains. Resolves when no admitted request is left. */
@@ -169,7 +178,7 @@ export class HttpServer<Caller> {
       releaseHead();
       connection.requests.delete(abort);
     };
-    const exchange = { connection, request, response, target, probe };
+    const exchange = { connection, request, response, target, probe, user: undefined };
     connection.served = this.#serve(exchange, connection.served, release);
   }
 
@@ -221,7 +230,7 @@ export class HttpServer<Caller> {
   async #answer(exchange: Exchange): Promise<HttpResponse> {
     const { request, response, target, probe } = exchange;
     if (target.refusal !== undefined) return target.refusal;
-    const { method = "", socket } = response.req;
+    const { method = "" } = response.req;
     const route = this.#router.find(method, request.path);
     if (route === undefined) return this.#answerWithoutRoute(method, request);
     try {
@@ -235,8 +244,9 @@ export class HttpServer<Caller> {
       if (route.endStreams !== undefined) this.#addEndless(exchange, route);
       else if (route.hasDeadline !== true) probe.start();
       const login = await (route.logIn ?? this.#options.logIn)(request, route.hasDeadline === true);
-      const distrust = login.hasPassword ? undefined : this.#access.untrusted(request, socket);
+      const distrust = login.hasPassword ? undefined : await this.#access.untrusted(request);
       if (distrust !== undefined) throw login.refusal?.() ?? distrust;
+      this.#charge(exchange, this.#options.userOf(login.caller));
       if (request.encoding === undefined)
         return route.errorResponse(
           new RingtideError("REQUEST_INVALID", "Content-Encoding must be gzip or absent"),
@@ -264,15 +274,8 @@ export class HttpServer<Caller> {
 
   #admit(exchange: Exchange): void {
     if (this.#drained !== undefined) throw shuttingDown();
-    const { maxRequests } = this.#options.limits;
-    if (this.#admitted.size >= maxRequests) {
-      this.#port.reports.aboveLimit(exchange.connection.socket.remoteAddress);
-      exchange.response.setHeader("connection", "close");
-      throw new RingtideError(
-        "TOO_MANY_CONNECTIONS",
-        `this port has ${maxRequests} requests in progress, the limit of max_concurrent_client_num: retry later`,
-      );
-    }
+    // Only the login tells whether the request is of the user who has filled the port.
+    if (this.#admitted.size >= this.#options.limits.maxRequests + RESERVE_REQUESTS) throw this.#tooMany(exchange);
     const refusal = this.#connections.refusalOf(exchange.connection);
     if (refusal !== undefined) {
       exchange.response.setHeader("connection", "close");
@@ -280,6 +283,23 @@ export class HttpServer<Caller> {
     }
     this.#admitted.add(exchange);
     this.#connections.setBusy(exchange.connection);
+  }
+
+  /** Counts a request for its user. At the port's limit, it refuses the user who has the most. */
+  #charge(exchange: Exchange, user: string): void {
+    if (this.#requests.exceeds(user, 1, this.#options.limits.maxRequests)) throw this.#tooMany(exchange);
+    this.#requests.add(user, 1);
+    exchange.user = user;
+    exchange.request.noteLogIn(user);
+  }
+
+  #tooMany({ connection, response }: Exchange): RingtideError {
+    this.#port.reports.aboveLimit(connection.socket.remoteAddress);
+    response.setHeader("connection", "close");
+    return new RingtideError(
+      "TOO_MANY_CONNECTIONS",
+      `this port has ${this.#options.limits.maxRequests} requests in progress, the limit of max_concurrent_client_num: retry later`,
+    );
   }
 
   #addEndless(exchange: Exchange, route: UserRoute<Caller>): void {
@@ -292,6 +312,7 @@ export class HttpServer<Caller> {
 
   #dismiss(exchange: Exchange): void {
     if (!this.#admitted.delete(exchange)) return;
+    if (exchange.user !== undefined) this.#requests.add(exchange.user, -1);
     const endless = this.#endless.get(exchange);
     if (endless !== undefined) exchange.response.req.socket.off("end", endless.close);
     this.#endless.delete(exchange);

@@ -1,4 +1,3 @@
-import { isSameMachine } from "@ringtide/http";
 import { expect, it } from "vitest";
 import { ask, exchange, serve } from "./support.ts";
 
@@ -26,17 +25,14 @@ it("reads the credentials in every form that clients send", async () => {
   expect(await exchange(port, "GET /who?u=bob&p=wrong")).toMatch(/^HTTP\/1.1 401 .*www-authenticate: Basic /s);
 });
 
-it("serves only this machine without a password, unless http_needs_password is false", async () => {
+it("asks the node before it serves a request without a password", async () => {
   const [strict, lax] = [await serve(), await serve({ needsPassword: false })];
   for (const proxied of [{ forwarded: "for=10.0.0.9" }, { "x-forwarded-for": "127.0.0.1" }, { "x-real-ip": "::1" }]) {
-    expect(await ask(strict.port, "GET /who", proxied)).toMatch(/^403 .*http_needs_password=false/);
+    expect(await ask(strict.port, "GET /who", proxied)).toMatch(/^403 .*not this machine/);
     expect(await ask(strict.port, "GET /who?u=ann&p=a", proxied)).toBe("200 ann/a");
     expect(await ask(strict.port, "GET /health", proxied)).toBe("200 works");
     expect(await ask(lax.port, "GET /who", proxied)).toBe("200 /");
   }
-  const peers = ["127.0.0.9", "::1", "::ffff:127.0.0.1", "10.0.0.1", "10.0.0.2", "::ffff:10.0.0.2", undefined];
-  const local = peers.filter((remoteAddress) => isSameMachine({ remoteAddress, localAddress: "10.0.0.1" }));
-  expect(local).toEqual(peers.slice(0, 4));
 });
 
 it("answers only to addresses and known names without a password", async () => {

@@ -87,6 +87,14 @@ it("answers probes at the limit, and replaces idle connections but not busy ones
   expect(await ask(port, "GET /who")).toBe("200 /");
 });
 
+it("serves another user while one has filled the port", async () => {
+  const { port, held } = await serve({ maxRequests: 4 });
+  for (let i = 0; i < 4; i++) new Wire(port, headOf("GET /held?u=ann&p=a"));
+  await until("the port is full", () => held.length === 4);
+  expect(await ask(port, "GET /who?u=ann&p=a")).toMatch(/^503 /);
+  expect(await ask(port, "GET /who?u=bob&p=b")).toBe("200 bob/b");
+});
+
 it("lets requests finish while it drains, refuses new ones, and still answers probes", async () => {
   const { server, port, held, gate } = await serve();
   const running = ask(port, "GET /held");

@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { type Clock, type Deferred, deferred, RingtideError } from "@ringtide/common";
+import { type Clock, type Deferred, deferred, isRelayed, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { BodyBudget, credentialsOf, HttpServer, type Route, textResponse, type UserRoute } from "@ringtide/http";
 import type { PortRules } from "@ringtide/rpc";
@@ -96,7 +96,15 @@ export async function serve(settings: Settings = {}) {
       if (password === "wrong") throw new RingtideError("UNAUTHENTICATED", "wrong password");
       return { caller: `${user}/${password}`, hasPassword: user !== "" };
     },
-    access: { needsPassword, origins: ["https://app.example.com"], nodeNames: ["db1.example.com"] },
+    userOf: (caller) => caller.slice(0, caller.indexOf("/")),
+    access: {
+      async admitWithoutPassword(request) {
+        if (needsPassword && isRelayed((name) => request.header(name)))
+          throw new RingtideError("NO_PERMISSION", "not this machine");
+      },
+      origins: ["https://app.example.com"],
+      nodeNames: ["db1.example.com"],
+    },
     limits: { maxRequests, unreadMs: UNREAD_MS },
     budget,
   });

@@ -71,8 +71,10 @@ it("CSV quotes texts, has no exponents, and shows errors", () => {
 it("bounds each buffered response and their sum, and releases that of a client that has gone", () => {
   const memory = new ResponseMemory();
   const others = new AbortController();
-  for (let i = 0; i < 4; i++) memory.account(others.signal)(64 << 20);
-  const hold = memory.account(new AbortController().signal);
+  for (let i = 0; i < 4; i++) memory.account("ann", others.signal)(64 << 20);
+  const ofBob = memory.account("bob", new AbortController().signal);
+  for (const bytes of [32 << 20, 0]) ofBob(bytes);
+  const hold = memory.account("ann", new AbortController().signal);
   hold(1000);
   expect(() => hold(1 << 20)).toThrow("too many large");
   others.abort();

@@ -98,7 +98,7 @@ it.each([
   ["fast sender keeps its memory", 100, 200, []],
 ])("a %s", async (_, pauseMs, waitMs, expected) => {
   const memory = sleep(node.host.clock, waitMs);
-  const waiting = caller.node.sessions.writeGate.waitFor({ protocol: "line" }, 1, memory, {
+  const waiting = caller.node.sessions.writeGate.waitFor({ user: "root", protocol: "line" }, 1, memory, {
     waitedMs: 0,
     isContinued: false,
   });

@@ -40,7 +40,10 @@ async function itemOf(
 ): Promise<{ readonly statement: Statement } | { readonly status: Status }> {
   try {
     const statement = await session.parse(sql);
-    const isRefused = isQuery(statement, session.dialect) && session.dialect.writes.separatesQueries;
+    // A batch returns no rows, so the only copy of a new token would be lost.
+    const isRefused =
+      statement.kind === "createToken" ||
+      (isQuery(statement, session.dialect) && session.dialect.writes.separatesQueries);
     return isRefused ? { status: session.statuses.queryInBatch() } : { statement };
   } catch (error) {
     return { status: session.statuses.of(error) };

@@ -38,7 +38,7 @@ export class ClientConnection {
   readonly options: EndpointOptions;
   readonly #from: string;
   readonly #gone = new AbortController();
-  readonly #sender: WriteSender = { protocol: "iotdb", abandoned: () => this.#gone.signal };
+  #lastSender: WriteSender | undefined;
   #session: ClientSession | undefined;
   /** The dialect that the last login requested, even if it was refused. */
   #asked: DialectName = "iotdb-0.12";
@@ -88,6 +88,14 @@ export class ClientConnection {
   get session(): ClientSession {
     if (this.#session === undefined) throw notLoggedIn();
     return this.#session;
+  }
+
+  /** The gate tells senders apart by identity, so this changes only when another user logs in. */
+  get #sender(): WriteSender {
+    const user = this.session.principal.name;
+    if (this.#lastSender?.user !== user)
+      this.#lastSender = { user, protocol: "iotdb", abandoned: () => this.#gone.signal };
+    return this.#lastSender;
   }
 
   /** Runs an insert call when the node has capacity for it. */

@@ -1,5 +1,5 @@
 import { createServer, type Socket } from "node:net";
-import { asRingtideError, type EndpointName, RingtideError, type Timer } from "@ringtide/common";
+import { asRingtideError, type EndpointName, RingtideError, type Timer, UserShares } from "@ringtide/common";
 import { type FallbackConnection, type Port, remoteOf, TLS_ONLY } from "@ringtide/rpc";
 import type { Endpoint, EndpointHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
@@ -75,7 +75,7 @@ interface Arrival extends FallbackConnection {
 class Clients {
   readonly #options: EndpointOptions;
   readonly #connections = new Set<Connection>();
-  readonly #unfinished = { bytes: 0 };
+  readonly #unfinished = new UserShares();
   /** Called during shutdown, when the last connection has ended. */
   #onEmpty: () => void = () => undefined;
 
@@ -132,9 +132,11 @@ class Connection {
   readonly #client: ClientConnection;
   readonly #frames: Frames;
   /** The bytes of partly received messages, across all connections. */
-  readonly #unfinished: { bytes: number };
+  readonly #unfinished: UserShares;
   readonly #events: ConnectionEvents;
   #countedBytes = 0;
+  /** The user who is charged for them. */
+  #countedUser = "";
   /** Runs while the client has an unread response. */
   #unread: Timer | undefined;
   /** Undefined until the first frame has arrived. */
@@ -142,7 +144,7 @@ class Connection {
   #isBusy = false;
   #isEnding = false;
 
-  constructor(socket: Socket, options: EndpointOptions, unfinished: { bytes: number }, events: ConnectionEvents) {
+  constructor(socket: Socket, options: EndpointOptions, unfinished: UserShares, events: ConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
     this.#client = new ClientConnection(options, remoteOf(socket));
@@ -199,12 +201,13 @@ class Connection {
     let message: Uint8Array;
     // A message counts as partly received until it is decompressed.
     const sizeBytes = decompressedBytes(frame, maxBytes);
-    this.#unfinished.bytes += sizeBytes;
+    const user = this.#countedUser;
+    this.#unfinished.add(user, sizeBytes);
     try {
       this.#refuseTooMuch();
       message = await decompressFrame(frame, clock);
     } finally {
-      this.#unfinished.bytes -= sizeBytes;
+      this.#unfinished.add(user, -sizeBytes);
     }
     // A login must not open a session after the connection has released its resources.
     if (this.#socket.destroyed) return new Uint8Array(0);
@@ -212,13 +215,15 @@ class Connection {
   }
 
   #count(heldBytes: number): void {
-    this.#unfinished.bytes += heldBytes - this.#countedBytes;
+    this.#unfinished.add(this.#countedUser, -this.#countedBytes);
+    this.#countedUser = this.#client.isLoggedIn ? this.#client.session.principal.name : "";
+    this.#unfinished.add(this.#countedUser, heldBytes);
     this.#countedBytes = heldBytes;
   }
 
   #refuseTooMuch(): void {
     const mostBytes = UNFINISHED_MESSAGES * this.#options.maxMessageBytes;
-    if (this.#unfinished.bytes > mostBytes)
+    if (this.#unfinished.exceeds(this.#countedUser, 0, mostBytes))
       throw new RingtideError("OVERLOADED", `partly received messages exceed the limit of ${mostBytes} bytes`);
   }
 

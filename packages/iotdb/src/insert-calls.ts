@@ -33,7 +33,10 @@ async function write(client: ClientConnection, how: How, rows: readonly SentRows
 /** Returns the address for the next write, if that is another node. */
 function redirectOf(client: ClientConnection, result: Written | undefined) {
   if (result?.redirect === undefined || client.options.redirects === false) return undefined;
-  return client.options.serving().addressOf(result.redirect);
+  const { addressOf, sessions } = client.options.serving();
+  const address = addressOf(result.redirect);
+  if (address === undefined) return undefined;
+  return sessions.otherMachines.mayRedirect(client.session.principal, address.host) ? address : undefined;
 }
 
 /** Writes rows of one device. */

@@ -139,5 +139,6 @@ export function writesAndReturnsRows(kind: Statement["kind"]): boolean {
 /** True for statements that return rows. */
 export function isQuery(statement: Statement, { writes }: Dialect): boolean {
   if (writesAndReturnsRows(statement.kind)) return !writes.separatesQueries;
-  return changesNothing(statement);
+  // A call that returns no rows would lose the only copy of the token.
+  return changesNothing(statement) || statement.kind === "createToken";
 }

@@ -27,6 +27,7 @@ export const sessionCalls = {
     return SUCCESS;
   },
   getProperties: (_, client) => {
+    client.requireLogIn();
     const { cluster } = client.options.serving();
     return {
       version: client.dialect.release,

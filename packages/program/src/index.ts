@@ -8,5 +8,5 @@ export { runProgram } from "./run-program.ts";
 export { credentialsOf, KEEPALIVE_INTERVAL_MS, netToNode, netWith, tlsOf } from "./services/connection.ts";
 export { takeLock } from "./services/lock.ts";
 export { giveWay, runService, type ServiceArguments, stopSignal } from "./services/service.ts";
-export { statusServer } from "./services/status-page.ts";
+export { statusServer, type Visitor } from "./services/status-page.ts";
 export { abortOnInterrupt, EXIT_INTERRUPTED, onStopSignal } from "./stop-signals.ts";

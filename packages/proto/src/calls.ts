@@ -1,12 +1,20 @@
-import { type Connection, hasCode, isErrorCode, parseDetails, RingtideError } from "@ringtide/common";
+import { type Connection, hasCode, isErrorCode, isToken, parseDetails, RingtideError } from "@ringtide/common";
 import { decodeMessage, encodeMessage } from "./codec.ts";
 import { JsonResponse, OperateRequest, type WireError } from "./generated/types.ts";
 
 /** Returns the credentials for a call without a session. Metadata is ASCII, so other characters are escaped. */
 export function callerMetadata(user = "", password = ""): Readonly<Record<string, string>> {
-  if (user === "") return {};
+  if (user === "" && !isToken(password)) return {};
   const encoded = (text: string) => encodeURIComponent(text.toWellFormed());
   return { "ringtide-user": encoded(user), "ringtide-password": encoded(password) };
+}
+
+/** The metadata entry with a client's random secret. A session serves only calls with the key that opened it. */
+export const SESSION_KEY = "ringtide-session-key";
+
+/** Returns the metadata that marks calls on behalf of a client on another machine, as a proxy does. */
+export function relayMetadata(relaysFor: string | undefined): Readonly<Record<string, string>> {
+  return relaysFor === undefined ? {} : { "x-forwarded-for": relaysFor };
 }
 
 /** Encodes the request of a method that takes JSON. */

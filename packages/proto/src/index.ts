@@ -7,7 +7,9 @@ export {
   lacksMethod,
   OLDEST_NODE_RELEASE,
   probeNodeRelease,
+  relayMetadata,
   requireNodeRelease,
+  SESSION_KEY,
 } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type { BackupCommand } from "./commands/backups.ts";

@@ -165,6 +165,13 @@ export interface DrainReport {
   readonly leads: readonly string[];
 }
 
+export interface RotationReport {
+  /** The current step of a change of the cluster secret. Undefined if no member that responds is in one. */
+  readonly step?: "distribute" | "switch" | "retire" | undefined;
+  /** The members that delay the step, and those that are down, whose step is unknown. */
+  readonly waitingFor: readonly { readonly node: number; readonly host: string; readonly isDown: boolean }[];
+}
+
 export interface ForceReport {
   readonly silent: readonly number[];
   readonly groups: readonly {

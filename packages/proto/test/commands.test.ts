@@ -10,7 +10,7 @@ function allOf(names: string, value: unknown): Record<string, unknown> {
 const VALID = {
   ...allOf("node slow forMs replicas bytesPerSecond id feed run epoch index beganMs sizeBytes everyMs task", 1),
   ...allOf("group directory date path from to file lossId name storageGroup topics topic payload destination", "a"),
-  ...allOf("refusal token note centre damaged code text endpoint", "a"),
+  ...allOf("refusal token note centre damaged code text endpoint ownerKey", "a"),
   ...allOf("isPaused isTrial losesOthers acceptsLoss isAdvanced allowsDamaged isArchive isEmpty", true),
   ...allOf("supportsDeviceTags supportsArchives keepsExpiredRows", true),
   ...allOf("sites settings", ["a"]),

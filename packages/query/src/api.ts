@@ -62,6 +62,8 @@ export interface QueryOptions {
   readonly now: bigint;
   /** The memory limit, applied separately on the coordinator and on each replica. */
   readonly maxMemoryBytes: number;
+  /** The user whom the replicas charge for the memory. Undefined until all nodes support `fragmentUsers`. */
+  readonly user?: string | undefined;
   /** The deadline of the whole query, shared by every wait inside it. */
   readonly deadline: Deadline;
   /** Aborted with a RingtideError (QUERY_CANCELLED, QUERY_TIMEOUT), which the query then throws. */

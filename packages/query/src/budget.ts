@@ -1,4 +1,4 @@
-import { ByteCache, type Clock, Pacer, RingtideError } from "@ringtide/common";
+import { ByteCache, type Clock, Pacer, RingtideError, UserShares } from "@ringtide/common";
 
 /**
  * How long a query runs before it yields to the event loop. This is shorter than for storage work, because the
@@ -47,7 +47,7 @@ export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
 /** The memory that all fragments on a node share. */
 export class FragmentMemory {
   readonly maxBytes: number;
-  usedBytes = 0;
+  readonly shares = new UserShares();
   /** The idle fragments, longest idle first. */
   readonly resting = new Set<RestingFragment>();
   /** The devices, tag sets and series that recent fragments have selected. */
@@ -61,17 +61,21 @@ export class FragmentMemory {
     this.derived = new ByteCache(maxBytes / 8);
   }
 
+  get usedBytes(): number {
+    return this.shares.total;
+  }
+
   /**
-   * Throws OVERLOADED if running fragments hold all the memory, usually for clients that have stopped reading. Before
-   * that, it evicts fragments that have been idle for MAX_WAIT_MS.
+   * Throws OVERLOADED if running fragments hold all the memory, usually for clients that have stopped reading. The user
+   * who holds most is refused first. Before that, it evicts fragments that have been idle for MAX_WAIT_MS.
    */
-  requireRoom(nowMs: number): void {
+  requireRoom(user: string, nowMs: number): void {
     for (const fragment of this.resting) {
       if (this.usedBytes < this.maxBytes || nowMs - fragment.sinceMs < MAX_WAIT_MS) break;
       this.resting.delete(fragment);
       fragment.giveUp();
     }
-    if (this.usedBytes < this.maxBytes) return;
+    if (!this.shares.exceeds(user, 1, this.maxBytes)) return;
     throw new RingtideError(
       "OVERLOADED",
       `queries hold ${this.usedBytes} bytes on this node: finish reading open results, or cancel them`,
@@ -83,11 +87,13 @@ export class FragmentMemory {
 export class MemoryBudget {
   readonly maxBytes: number;
   readonly #shared: FragmentMemory | undefined;
+  readonly #user: string;
   #usedBytes = 0;
   #taskBytes = 0;
 
-  /** Reserved memory is also charged to `shared`. */
-  constructor(maxBytes: number, shared?: FragmentMemory) {
+  /** Reserved memory is also charged to the user's share of `shared`. */
+  constructor(maxBytes: number, shared?: FragmentMemory, user = "") {
+    this.#user = user;
     this.maxBytes = maxBytes;
     this.#shared = shared;
   }
@@ -99,7 +105,7 @@ export class MemoryBudget {
   /** Throws QUERY_TOO_LARGE, with `advice` in the message, if the query exceeds its limit. */
   reserve(bytes: number, advice = "narrow its paths or time range, or use LIMIT"): void {
     this.#usedBytes += bytes;
-    if (this.#shared !== undefined) this.#shared.usedBytes += bytes;
+    this.#shared?.shares.add(this.#user, bytes);
     if (this.#usedBytes > this.maxBytes) {
       throw new RingtideError(
         "QUERY_TOO_LARGE",
@@ -129,12 +135,12 @@ export class MemoryBudget {
    */
   chargeTask(bytes: number): void {
     this.#taskBytes += bytes;
-    if (this.#shared !== undefined) this.#shared.usedBytes += bytes;
+    this.#shared?.shares.add(this.#user, bytes);
   }
 
   release(bytes: number): void {
     this.#usedBytes -= bytes;
-    if (this.#shared !== undefined) this.#shared.usedBytes -= bytes;
+    this.#shared?.shares.add(this.#user, -bytes);
   }
 }
 

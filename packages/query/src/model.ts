@@ -148,6 +148,8 @@ export interface Fragment extends AskedProperties {
   readonly byDevice: boolean;
   readonly descending: boolean;
   readonly maxMemoryBytes: number;
+  /** The user who is charged for that memory. */
+  readonly user?: string | undefined;
   /** The TTL cutoffs. Expired points are not read. */
   readonly expired: readonly Expired[];
   /** The replica behaves as if it had only the series in these subtrees. If undefined, all series are visible. */

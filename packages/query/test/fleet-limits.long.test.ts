@@ -14,14 +14,15 @@ const MANY = 10 * FEW;
 
 /** Runs a query, and returns the most memory that its fragments held at once. */
 async function peakBytes(cluster: TestCluster, sql: string): Promise<number> {
-  let [usedBytes, mostBytes] = [0, 0];
-  const set = (bytes: number) => {
-    usedBytes = bytes;
-    mostBytes = Math.max(mostBytes, bytes);
+  const { shares } = cluster.memory;
+  const add = shares.add.bind(shares);
+  let mostBytes = 0;
+  shares.add = (user, bytes) => {
+    add(user, bytes);
+    mostBytes = Math.max(mostBytes, shares.total);
   };
-  Object.defineProperty(cluster.memory, "usedBytes", { get: () => usedBytes, set });
   await cluster.rows(sql);
-  expect(usedBytes).toBe(0);
+  expect(shares.total).toBe(0);
   return mostBytes;
 }
 

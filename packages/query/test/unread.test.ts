@@ -3,6 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { FragmentMemory, runFragment } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { decodeFragment, encodeFragment } from "../src/wire/fragment.ts";
 import { NaiveReader } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -48,4 +49,21 @@ it("when results fill a replica's memory, those that were idle for a minute are 
   for await (const message of second) messages += Math.sign(message.length);
   expect(messages).toBeGreaterThan(1);
   expect(memory.usedBytes).toBe(0);
+});
+
+it("results that fill a replica's memory get only their own user refused", async () => {
+  const windows = await fragmentOf("select sum(s) from root.g.d where s < 2 group by ([0, 40000), 1ms)");
+  const count = await fragmentOf("select count(s) from root.g.d");
+  const host = { clock: systemClock, memory: new FragmentMemory(700_000) };
+  const reader = new NaiveReader(16, series, 1000);
+  const begin = async (fragment: Uint8Array, user: string) => {
+    const named = encodeFragment({ ...decodeFragment(fragment), user });
+    const messages = runFragment(named, reader, new AbortController().signal, host);
+    for (let i = 0; i < 2; i++) await messages.next();
+    return messages;
+  };
+  const unread = [await begin(windows, "ann"), await begin(windows, "ann")];
+  await expect(begin(count, "ann")).rejects.toMatchObject({ code: "OVERLOADED" });
+  for (const messages of [await begin(count, "bob"), ...unread]) await messages.return(undefined);
+  expect(host.memory.usedBytes).toBe(0);
 });

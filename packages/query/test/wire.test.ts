@@ -93,6 +93,10 @@ describe("a fragment", () => {
     expect(decodeFragment(bytes)).toEqual(fragment);
   });
 
+  it("may name its user", () => {
+    expect(decodeFragment(encodeFragment({ ...fragment, user: "ann" }))).toEqual({ ...fragment, user: "ann" });
+  });
+
   it("is refused if it asks for the rules of an earlier cluster version", () => {
     for (const earlier of [bytes.with(0, 2 + 1), bytes.with(SELECTION_AT, 0)])
       expect(() => decodeFragment(earlier)).toThrow("cluster version before 6");

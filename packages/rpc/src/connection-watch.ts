@@ -1,10 +1,10 @@
 import type { ServerHttp2Session, ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import type { RingtideError } from "@ringtide/common";
+import { isSameMachine, type RingtideError } from "@ringtide/common";
 import { queuedBytes } from "./keep-alive.ts";
 import type { Reading } from "./serve-calls.ts";
-import { FALLBACK_BYTE, GOODBYE_MS, THRIFT_BYTES, TLS_HANDSHAKE } from "./settings.ts";
+import { FALLBACK_BYTE, GOODBYE_MS, KEY_MARKER, THRIFT_BYTES, TLS_HANDSHAKE } from "./settings.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
@@ -36,6 +36,9 @@ export interface Refusal {
 /** One accepted connection, from its first byte to its end. */
 export class ConnectionWatch {
   readonly remote: string;
+  readonly isSameMachine: boolean;
+  /** The pre-shared key that the caller has proved, if any. */
+  readonly keyId: string | undefined;
   /** Why the connection's calls are rejected, or undefined if they are served. */
   readonly refusal: Refusal | undefined;
   /** The problem to report for a caller that speaks Thrift. If undefined, the generic one is reported. */
@@ -50,9 +53,11 @@ export class ConnectionWatch {
    */
   #settled = false;
 
-  constructor(socket: Socket, refusal: Refusal | undefined, malformed: Malformed) {
+  constructor(socket: Socket, keyId: string | undefined, refusal: Refusal | undefined, malformed: Malformed) {
     this.#socket = socket;
     this.remote = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
+    this.isSameMachine = isSameMachine(socket);
+    this.keyId = keyId;
     this.refusal = refusal;
     this.#malformed = malformed;
     // The reason appears in the session's error or in the check at the end.
@@ -104,6 +109,7 @@ export class ConnectionWatch {
 
   #wrongPreface(first: number | undefined): string {
     if (first === TLS_HANDSHAKE) return "the caller uses TLS, and this port does not: tls=off";
+    if (first === KEY_MARKER) return "the caller is a node, and this is not an internal port";
     const isThrift = first === FALLBACK_BYTE || THRIFT_BYTES.includes(first);
     return (isThrift ? this.thriftCallers : undefined) ?? "the first bytes are not an HTTP/2 preface";
   }

@@ -35,7 +35,7 @@ export class GrpcConnection implements Connection {
   readonly #headers: OutgoingHttpHeaders;
 
   constructor(address: Address, options: ConnectOptions, link: LinkOptions) {
-    this.#link = new Link(address, options.connectTimeoutMs, link, options.tcpTimeoutMs);
+    this.#link = new Link(address, options, link);
     this.#service = options.service;
     this.#maxMessageBytes = options.maxMessageBytes;
     this.#headers = { ...options.metadata, ":method": "POST", "content-type": "application/grpc", te: "trailers" };

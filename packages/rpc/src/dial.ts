@@ -1,9 +1,19 @@
 import { type ClientHttp2Session, type ClientSessionOptions, connect, type Settings } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
-import { connect as connectTls, type TLSSocket } from "node:tls";
-import { type Address, addressText, asRingtideError, type Logger, msText, RingtideError } from "@ringtide/common";
+import type { TLSSocket } from "node:tls";
+import {
+  type Address,
+  addressText,
+  asRingtideError,
+  keyError,
+  type Logger,
+  msText,
+  type PeerKey,
+  RingtideError,
+} from "@ringtide/common";
 import { resetIfOnServerPort } from "./busy-ports.ts";
-import { type CallTls, certificateProblem, isNodeTls, type NodeTls, tlsError, tlsOptions } from "./call-tls.ts";
+import { type CallTls, isNodeTls, type NodeTls, tlsError } from "./call-tls.ts";
+import { certificateHandshake, type Handshake, keyHandshake } from "./handshakes.ts";
 import type { LogLimit } from "./log-limit.ts";
 import {
   MAX_CALLS_PER_CONNECTION,
@@ -13,7 +23,6 @@ import {
   WINDOW_BYTES,
 } from "./settings.ts";
 import { announcedTls } from "./tls-announcement.ts";
-import { handshakeText } from "./tls-server.ts";
 
 /** The target and options of a connection attempt. */
 export interface Dialling {
@@ -37,6 +46,8 @@ export interface Dialled {
   readonly socket: TLSSocket | undefined;
   /** The peer's HTTP/2 settings. */
   readonly settings: Settings;
+  /** The pre-shared key that the peer has proved, if any. */
+  readonly keyId?: string;
 }
 
 const SESSION_OPTIONS: ClientSessionOptions = {
@@ -46,14 +57,26 @@ const SESSION_OPTIONS: ClientSessionOptions = {
 };
 
 /** Opens an HTTP/2 session that the peer has accepted. Fails with NET_UNREACHABLE or TLS_FAILED. */
-export async function dial(how: Dialling): Promise<Dialled> {
+export async function dial(how: Dialling, key: PeerKey | undefined): Promise<Dialled> {
+  if (key !== undefined) return dialWithKey(how, key);
   const { tls } = how;
   if (tls === undefined) return dialOnce(how, undefined);
   if (isNodeTls(tls) && tls.isOptional) return dialEither(how, tls);
   try {
-    return await dialOnce(how, tls);
+    return await dialOnce(how, certificateHandshake(how, tls));
   } catch (error) {
     throw await explained(how, tls, asRingtideError(error));
+  }
+}
+
+async function dialWithKey(how: Dialling, key: PeerKey): Promise<Dialled> {
+  try {
+    return { ...(await dialOnce(how, keyHandshake(how, key))), keyId: key.id };
+  } catch (thrown) {
+    const error = asRingtideError(thrown);
+    const settings = await settingsAfterCutOff(how, error);
+    const lacksKeys = settings !== undefined && settings.customSettings?.[PortSetting.acceptsKeys] === undefined;
+    throw lacksKeys ? keyError(how.peer, "unsupported") : error;
   }
 }
 
@@ -63,7 +86,7 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
   const announced = announcedTls(plain.settings);
   if (announced === "none") return plain;
   try {
-    const secure = await dialOnce(how, tls);
+    const secure = await dialOnce(how, certificateHandshake(how, tls));
     plain.session.close();
     return secure;
   } catch (error) {
@@ -85,23 +108,33 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
 type Target = Pick<Dialling, "address" | "peer" | "timeoutMs" | "tcpTimeoutMs" | "ownPorts">;
 
 /**
- * A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error.
- * `openTunnel` provides the connection if the peer is behind a proxy.
+ * A peer that does not know a kind of TLS simply closes the connection, as a stopping one does. Reads its settings in
+ * plaintext to tell which, and makes no call. `openTunnel` provides the connection if the peer is behind a proxy.
  */
+async function settingsAfterCutOff(
+  how: Target,
+  error: RingtideError,
+  openTunnel?: () => Promise<Socket>,
+): Promise<Settings | undefined> {
+  if (error.details["isCutOff"] !== true) return undefined;
+  try {
+    const { session, settings } = await dialOnce(how, undefined, await openTunnel?.());
+    session.close();
+    return settings;
+  } catch {
+    return undefined; // plaintext fails too, so the first error is more useful
+  }
+}
+
+/** Returns a clearer error if the peer does not use TLS. */
 export async function explained(
   how: Target,
   tls: CallTls,
   error: RingtideError,
   openTunnel?: () => Promise<Socket>,
 ): Promise<RingtideError> {
-  if (error.details["isCutOff"] !== true) return error;
-  try {
-    const { session, settings } = await dialOnce(how, undefined, await openTunnel?.());
-    session.close();
-    if (announcedTls(settings) !== "none") return error;
-  } catch {
-    return error; // plaintext fails too, so the first error is more useful
-  }
+  const settings = await settingsAfterCutOff(how, error, openTunnel);
+  if (settings === undefined || announcedTls(settings) !== "none") return error;
   return tlsError(tls, `${how.peer} does not use TLS: connect without it, or set tls on the node`);
 }
 
@@ -144,8 +177,8 @@ function openTcp(target: Target, connected: () => void, failed: (error: Ringtide
 }
 
 /** One connection, plain or over TLS. */
-function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Promise<Dialled> {
-  const { address, peer, timeoutMs } = target;
+function dialOnce(target: Target, handshake: Handshake | undefined, tunnel?: Socket): Promise<Dialled> {
+  const { address, timeoutMs } = target;
   return new Promise((resolve, reject) => {
     let session: ClientHttp2Session | undefined;
     let socket: TLSSocket | undefined;
@@ -177,18 +210,8 @@ function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Pr
       });
     };
     const connected = (): void => {
-      if (tls === undefined) {
-        begin();
-        return;
-      }
-      socket = openTls(tcp, tls, address, {
-        secured(problem) {
-          if (isNodeTls(tls)) tls.certificates.recordVerification(address, problem);
-          if (problem === undefined) begin();
-          else give(tlsError(tls, `${peer} is not trusted: ${problem}`));
-        },
-        failed: (error) => give(handshakeError(tls, peer, error)),
-      });
+      if (handshake === undefined) begin();
+      else socket = openTls(tcp, handshake, begin, give);
     };
     const tcp = tunnel ?? openTcp(target, connected, give);
     const timer = new PatientTimer(timeoutMs, () => give(silent(target, timeoutMs)));
@@ -227,28 +250,21 @@ function openSession(peer: string, socket: TLSSocket | undefined, tcp: Socket): 
   return connect(`https://${peer}`, { ...options, createConnection: () => socket });
 }
 
-interface Handshake {
-  /** Receives the problem with the peer's certificate, if any. */
-  secured(problem: string | undefined): void;
-  failed(error: NodeJS.ErrnoException): void;
-}
-
-function openTls(tcp: Socket, tls: CallTls, address: Address, { secured, failed }: Handshake): TLSSocket {
+function openTls(
+  tcp: Socket,
+  handshake: Handshake,
+  secured: () => void,
+  failed: (error: RingtideError) => void,
+): TLSSocket {
   // The TLS socket inherits this. `OpenSession` says why it is needed.
   tcp.allowHalfOpen = true;
-  const socket = connectTls({ ...tlsOptions(tls, address), socket: tcp });
+  const socket = handshake.begin(tcp);
   // Keep this handler after the handshake, because the peer verifies our certificate only once our side has finished.
-  socket.on("error", failed);
-  socket.once("secureConnect", () => secured(certificateProblem(tls, address, socket)));
+  socket.on("error", (error) => failed(handshake.errorOf(error)));
+  socket.once("secureConnect", () => {
+    const refusal = handshake.refusalOf(socket);
+    if (refusal === undefined) secured();
+    else failed(refusal);
+  });
   return socket;
-}
-
-export function handshakeError(tls: CallTls, peer: string, error: NodeJS.ErrnoException): RingtideError {
-  const { code = "" } = error;
-  // Only a peer that speaks TLS sends an alert.
-  if (code.includes("ALERT")) return tlsError(tls, `${peer} refuses the TLS connection: ${handshakeText(error)}`);
-  // Ports without TLS close the connection, or answer in their own protocol.
-  const isCutOff = ["ECONNRESET", "EPIPE", "ERR_SSL_WRONG_VERSION_NUMBER"].includes(code);
-  const text = `${peer} cannot be reached: ${handshakeText(error)}`;
-  return new RingtideError("NET_UNREACHABLE", text, { details: { isCutOff, errno: error.code } });
 }

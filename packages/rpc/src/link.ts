@@ -1,5 +1,13 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, constants, type OutgoingHttpHeaders } from "node:http2";
-import { type Address, type Logger, RingtideError } from "@ringtide/common";
+import {
+  type Address,
+  type ConnectOptions,
+  keepsConnection,
+  type Logger,
+  type PeerKeys,
+  RingtideError,
+  unprovenCaller,
+} from "@ringtide/common";
 import type { CallTls } from "./call-tls.ts";
 import { type Dialled, type Dialling, dial } from "./dial.ts";
 import { acceptsGzip, GZIP_HEADERS, type GzipThreads } from "./gzip.ts";
@@ -7,7 +15,14 @@ import { type KeepAlive, keepAlive } from "./keep-alive.ts";
 import { keepsStreams } from "./kept-stream.ts";
 import type { LogLimit } from "./log-limit.ts";
 import { RequestStreams, type StreamSource } from "./request-stream.ts";
-import { GOODBYE_MS, MAX_CALLS_PER_CONNECTION, RECONNECT_PAUSE_MS, WINDOW_BYTES } from "./settings.ts";
+import {
+  GOODBYE_MS,
+  KeySetting,
+  MAX_CALLS_PER_CONNECTION,
+  PortSetting,
+  RECONNECT_PAUSE_MS,
+  WINDOW_BYTES,
+} from "./settings.ts";
 
 export interface LinkOptions {
   /** The TLS settings, or undefined for plaintext connections. */
@@ -29,6 +44,8 @@ export interface LinkOptions {
 export class OpenSession implements StreamSource {
   /** The streams for single-request calls. */
   readonly requests = new RequestStreams(this);
+  /** The pre-shared key of the connection, if any. */
+  readonly keyId: string | undefined;
   readonly keepsStreams: boolean;
   readonly gzip: GzipThreads | undefined;
   readonly #session: ClientHttp2Session;
@@ -36,7 +53,9 @@ export class OpenSession implements StreamSource {
   #streamsInAll = 0;
   #running = 0;
 
-  constructor({ session, socket, settings }: Dialled, { keepAlive: pings, callsStrangers, gzip }: LinkOptions) {
+  constructor({ session, socket, settings, keyId }: Dialled, options: LinkOptions, keys: PeerKeys | undefined) {
+    const { keepAlive: pings, callsStrangers, gzip } = options;
+    this.keyId = keyId;
     this.#session = session;
     this.keepsStreams = keepsStreams(settings);
     this.gzip = acceptsGzip(settings) ? gzip : undefined;
@@ -47,6 +66,15 @@ export class OpenSession implements StreamSource {
     session.setLocalWindowSize(WINDOW_BYTES);
     session.unref();
     if (this.keepsStreams || !callsStrangers) keepAlive(session, pings);
+    if (keys !== undefined) this.#closeWhenRetired(keys);
+  }
+
+  #closeWhenRetired(keys: PeerKeys): void {
+    const check = (): void => {
+      if (!keepsConnection(keys, this.keyId)) this.close();
+    };
+    if (!this.#session.destroyed) this.#session.once("close", keys.onChange(check));
+    check();
   }
 
   get streamsInAll(): number {
@@ -122,6 +150,7 @@ export class Link {
   readonly peer: string;
   readonly #dialling: Dialling;
   readonly #linkOptions: LinkOptions;
+  readonly #keys: PeerKeys | undefined;
   #session: OpenSession | undefined;
   /** Replaced sessions whose last calls still run. */
   readonly #retired = new Set<OpenSession>();
@@ -129,7 +158,8 @@ export class Link {
   #failure: { readonly error: RingtideError; readonly atMs: number } | undefined;
   #closed = false;
 
-  constructor(address: Address, connectTimeoutMs: number, options: LinkOptions, tcpTimeoutMs?: number) {
+  constructor(address: Address, { connectTimeoutMs, tcpTimeoutMs, keys }: ConnectOptions, options: LinkOptions) {
+    this.#keys = keys;
     this.#linkOptions = options;
     const host = address.host.includes(":") ? `[${address.host}]` : address.host;
     this.peer = `${host}:${address.port}`;
@@ -138,13 +168,13 @@ export class Link {
 
   /** The open session, if any, which lets a call start without waiting. */
   get session(): OpenSession | undefined {
-    if (!this.#session?.isUsable) return undefined;
+    if (!this.#session?.isUsable || this.#session.keyId !== this.#keys?.calling?.id) return undefined;
     // Calls continue on the old session until there is a new one.
     if (this.#session.streamsInAll >= this.#linkOptions.maxStreamsInAll) this.connect().catch(() => undefined);
     return this.#session;
   }
 
-  /** Rejects with NET_UNREACHABLE, and after `close` with NET_CLOSED. */
+  /** Rejects with NET_UNREACHABLE or UNAUTHENTICATED, and after `close` with NET_CLOSED. */
   async connect(): Promise<OpenSession> {
     if (this.#closed) throw this.#closedHere();
     if (this.#failure !== undefined && performance.now() - this.#failure.atMs < RECONNECT_PAUSE_MS)
@@ -155,7 +185,7 @@ export class Link {
 
   async #renew(): Promise<OpenSession> {
     try {
-      const session = new OpenSession(await dial(this.#dialling), this.#linkOptions);
+      const session = new OpenSession(await this.#dial(), this.#linkOptions, this.#keys);
       if (this.#closed) {
         session.close();
         throw this.#closedHere();
@@ -176,6 +206,23 @@ export class Link {
     } finally {
       this.#connecting = undefined;
     }
+  }
+
+  /** Connects again if the key changes meanwhile, because the peer may already have retired the earlier one. */
+  async #dial(): Promise<Dialled> {
+    for (;;) {
+      const dialled = await dial(this.#dialling, this.#keys?.calling);
+      const isCurrent = dialled.keyId === this.#keys?.calling?.id;
+      if (isCurrent && !this.#wouldExposeSecret(dialled)) return dialled;
+      dialled.session.close();
+      if (isCurrent) throw unprovenCaller(this.peer, undefined);
+    }
+  }
+
+  /** A call in the old protocol carries the secret in a header, which may be the one that a closed cluster still uses. */
+  #wouldExposeSecret({ keyId, settings }: Dialled): boolean {
+    const acceptsOnlyKeys = settings.customSettings?.[PortSetting.acceptsKeys] === KeySetting.only;
+    return this.#keys !== undefined && keyId === undefined && acceptsOnlyKeys;
   }
 
   #retire(session: OpenSession): void {

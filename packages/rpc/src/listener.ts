@@ -12,6 +12,8 @@ import {
   type Listener,
   type ListenOptions,
   RingtideError,
+  servesConnection,
+  unprovenCaller,
 } from "@ringtide/common";
 import { ConnectionWatch, type Refusal } from "./connection-watch.ts";
 import { GzipThreads } from "./gzip.ts";
@@ -21,6 +23,7 @@ import type { PortReports } from "./port-reports.ts";
 import { CallServer } from "./serve-calls.ts";
 import type { CallHost } from "./served-call.ts";
 import {
+  KeySetting,
   MAX_CALLS_PER_CONNECTION,
   MAX_CANCELLED_CALLS_PER_SECOND,
   MAX_REFUSED_CONNECTIONS,
@@ -79,6 +82,7 @@ class GrpcListener implements Listener, CallHost {
   readonly #sessionOptions: ServerSessionOptions;
   readonly #connections = new Map<string, ConnectionWatch>();
   #port: Port | undefined;
+  #stopFollowingKeys: (() => void) | undefined;
   #accepted = 0;
   #closing = false;
 
@@ -111,13 +115,19 @@ class GrpcListener implements Listener, CallHost {
 
   async open(address: Address): Promise<void> {
     const { ports, prefaceTimeoutMs } = this.#environment;
-    const server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
+    const { keys } = this.#options;
+    const server = createServer({ noDelay: true }, (socket) => this.#accept(socket, undefined));
     server.maxConnections = this.#options.maxConnections + MAX_REFUSED_CONNECTIONS;
     this.#port = await ports.open(server, address, {
       silenceMs: prefaceTimeoutMs,
       // Browsers and curl offer both, and gRPC only the second.
       names: this.#environment.pages === undefined ? ["h2"] : ["http/1.1", "h2"],
-      refusePlain: (socket, report) => this.#accept(socket, report),
+      refusePlain: (socket, report) => this.#accept(socket, undefined, report),
+      members: keys && { keys, serve: (socket, keyId) => this.#accept(socket, keyId) },
+    });
+    this.#stopFollowingKeys = keys?.onChange(() => {
+      for (const connection of this.#connections.values())
+        if (!servesConnection(keys, connection.keyId, connection.isSameMachine)) connection.sayGoodbye();
     });
     this.#countConnections();
   }
@@ -127,10 +137,10 @@ class GrpcListener implements Listener, CallHost {
   }
 
   /** `reportPlain` is set for a plaintext connection to a port that requires TLS. It counts and logs the caller. */
-  #accept(socket: Socket, reportPlain?: () => void): void {
+  #accept(socket: Socket, keyId: string | undefined, reportPlain?: () => void): void {
     const isAbove = this.#accepted >= this.#options.maxConnections;
     const refusal = isAbove ? this.#tooMany() : reportPlain && { error: this.#needsTls(), report: reportPlain };
-    const connection = new ConnectionWatch(socket, refusal, (problem) =>
+    const connection = new ConnectionWatch(socket, keyId, refusal, (problem) =>
       this.#reports?.garbage(connection.remote, { code: "FRAME_MALFORMED", problem }),
     );
     this.#connections.set(connection.remote, connection);
@@ -186,15 +196,19 @@ class GrpcListener implements Listener, CallHost {
   #serve(connection: ConnectionWatch, socket: Socket): void {
     const windowBytes = this.#windowBytes;
     const { settings, ...others } = this.#sessionOptions;
+    const { keys } = this.#options;
+    const acceptsKeys = keys?.acceptsOldProtocol ? KeySetting.besideOldProtocol : KeySetting.only;
+    const customSettings = { ...settings?.customSettings };
+    if (keys !== undefined) customSettings[PortSetting.acceptsKeys] = acceptsKeys;
     const session = http2.performServerHandshake(socket, {
       ...others,
-      settings: { ...settings, initialWindowSize: windowBytes },
+      settings: { ...settings, customSettings, initialWindowSize: windowBytes },
     });
     session.setLocalWindowSize(windowBytes);
     connection.attach(session);
     keepAlive(session, this.#environment.keepAlive);
     session.on("stream", (call: ServerHttp2Stream, headers) =>
-      connection.watchCall(call, this.#calls.serve(call, headers, connection.remote)),
+      connection.watchCall(call, this.#calls.serve(call, headers, connection)),
     );
   }
 
@@ -207,6 +221,7 @@ class GrpcListener implements Listener, CallHost {
   admit(caller: Caller, path?: string): void {
     if (this.#closing) throw this.#stopping();
     const connection = this.#connections.get(caller.remote);
+    this.#checkKey(caller, connection);
     if (connection?.refusal !== undefined) {
       connection.sayGoodbye();
       connection.refusal.report?.();
@@ -214,9 +229,18 @@ class GrpcListener implements Listener, CallHost {
     }
     if (path !== undefined) this.#checkBudget(caller, path);
     this.#options.authorize?.(caller);
-    // Without a secret, a client that was given the wrong port passes `authorize` too.
+    // In the old protocol without a secret, a client that was given the wrong port passes `authorize` too.
     if (path?.startsWith(`/${this.#options.service}/`))
       this.#environment.ports.rules.peers?.authorized(this.address.port, caller.remote);
+  }
+
+  /** Runs for every call, because the key may have been retired since the handshake. */
+  #checkKey({ remote, keyId }: Caller, connection: ConnectionWatch | undefined): void {
+    const { keys } = this.#options;
+    if (keys === undefined || servesConnection(keys, keyId, connection?.isSameMachine ?? false)) return;
+    connection?.sayGoodbye();
+    if (keyId === undefined) this.#reports?.tlsFailed(remote, "the caller does not use the cluster secret");
+    throw unprovenCaller(this.#name, keyId);
   }
 
   #checkBudget({ remote }: Caller, path: string): void {
@@ -254,6 +278,7 @@ class GrpcListener implements Listener, CallHost {
 
   async close(graceMs: number): Promise<void> {
     this.#closing = true;
+    this.#stopFollowingKeys?.();
     const closed = this.#port?.close();
     const { clock } = this.#environment;
     const until = clock.monotonicMs() + graceMs;

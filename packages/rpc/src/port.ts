@@ -1,10 +1,11 @@
 import { BlockList, type Server, type Socket } from "node:net";
-import type { Address, Network } from "@ringtide/common";
+import type { Address, Network, PeerKeys } from "@ringtide/common";
 import { listenWhenFree } from "./busy-ports.ts";
 import type { Certificates } from "./certificates.ts";
 import { type ConnectionBudget, type PeerBudget, PortBudget, remoteOf } from "./connection-budget.ts";
+import { KeyServer } from "./key-tls.ts";
 import { type PortEnvironment, PortReports } from "./port-reports.ts";
-import { TLS_HANDSHAKE } from "./settings.ts";
+import { KEY_MARKER, TLS_HANDSHAKE } from "./settings.ts";
 import { TlsServer } from "./tls-server.ts";
 
 /** Which connections a port accepts. Default: plaintext, from any address. */
@@ -37,6 +38,13 @@ export interface PortProtocol {
    * and log the caller.
    */
   readonly refusePlain: (socket: Socket, report: () => void) => void;
+  /** Set for an internal port. Connections that have proved a key go to `serve` instead of the server's listeners. */
+  readonly members?: MemberProtocol | undefined;
+}
+
+interface MemberProtocol {
+  readonly keys: PeerKeys;
+  readonly serve: (socket: Socket, keyId: string) => void;
 }
 
 export interface Port {
@@ -88,6 +96,7 @@ class GuardedPort implements Port {
   readonly #protocol: PortProtocol;
   readonly #allowed: BlockList | undefined;
   readonly #tls: TlsServer | undefined;
+  readonly #keys: KeyServer | undefined;
   /** Receives the connections that pass the rules. */
   readonly #serve: (socket: Socket) => void;
   /** Connections not yet handed to the server, by remote address. The server's connection limit bounds this map. */
@@ -107,6 +116,7 @@ class GuardedPort implements Port {
       for (const listener of serve) listener.call(server, socket);
     };
     this.#tls = rules.tls && this.#tlsServer(rules.tls);
+    this.#keys = protocol.members && this.#keyServer(protocol.members);
     server.on("connection", (socket) => this.#accept(socket));
     // Node closes connections above the server's limit, and reports them only through this event.
     server.on("drop", (dropped) => reports.aboveLimit(dropped?.remoteAddress));
@@ -126,6 +136,18 @@ class GuardedPort implements Port {
     });
   }
 
+  #keyServer({ keys, serve }: MemberProtocol): KeyServer {
+    return new KeyServer({
+      keys,
+      handshakeTimeoutMs: this.#protocol.silenceMs,
+      secured: (socket, keyId) => {
+        this.#waiting.delete(remoteOf(socket));
+        serve(socket, keyId);
+      },
+      failed: (socket, why) => this.reports.tlsFailed(socket.remoteAddress, why),
+    });
+  }
+
   #accept(socket: Socket): void {
     if (this.#allowed !== undefined && !isIn(this.#allowed, socket.remoteAddress)) {
       this.reports.denied(socket.remoteAddress);
@@ -134,12 +156,12 @@ class GuardedPort implements Port {
     }
     this.budget?.add(socket);
     this.#rules.peers?.add(socket, this.address.port, this.reports);
-    if (this.#tls === undefined) this.#serve(socket);
-    else this.#awaitFirstByte(socket, this.#tls);
+    if (this.#tls === undefined && this.#keys === undefined) this.#serve(socket);
+    else this.#awaitFirstByte(socket);
   }
 
-  /** The first byte distinguishes TLS from plaintext. It is put back for the code that serves the connection. */
-  #awaitFirstByte(socket: Socket, tls: TlsServer): void {
+  /** The first byte distinguishes the two kinds of TLS from plaintext. */
+  #awaitFirstByte(socket: Socket): void {
     const remote = remoteOf(socket);
     this.#waiting.set(remote, socket);
     const silence = setTimeout(() => socket.destroy(), this.#protocol.silenceMs);
@@ -150,8 +172,10 @@ class GuardedPort implements Port {
       clearTimeout(silence);
       socket.off("readable", onReadable);
       socket.off("end", onEnd);
-      socket.unshift(bytes);
-      if (bytes[0] === TLS_HANDSHAKE) {
+      const tls = bytes[0] === KEY_MARKER ? this.#keys : bytes[0] === TLS_HANDSHAKE ? this.#tls : undefined;
+      // Only the marker is not part of the protocol that follows.
+      socket.unshift(tls instanceof KeyServer ? bytes.subarray(1) : bytes);
+      if (tls !== undefined) {
         // A connection that was reset before it was accepted has no address, so `close` could not find it.
         if (socket.remoteAddress === undefined) {
           this.reports.tlsFailed(undefined, "the caller reset the connection before the handshake");

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
-import { RingtideError, type ServedStream, type ServiceHandlers } from "@ringtide/common";
+import { type Caller, RingtideError, type ServedStream, type ServiceHandlers } from "@ringtide/common";
 import { closeAfterReset } from "./call-end.ts";
 import { sendsGzip, wantsGzip } from "./gzip.ts";
 import { Incoming } from "./incoming.ts";
@@ -139,12 +139,12 @@ export class CallServer {
     for (const stream of this.#duplex) stream.stop(reason);
   }
 
-  serve(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, remote: string): Reading {
+  serve(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, { remote, keyId }: Omit<Caller, "metadata">): Reading {
     stream.on("error", () => undefined); // `close` follows
     closeAfterReset(stream);
     if (!isGrpc(headers)) return refuseForeign(stream, headers);
     const gzip = { requests: sendsGzip(headers), responses: wantsGzip(headers) };
-    const call = new ServedCall(stream, { remote, metadata: metadataOf(headers) }, this.#host, gzip);
+    const call = new ServedCall(stream, { remote, keyId, metadata: metadataOf(headers) }, this.#host, gzip);
     const path = headers[":path"] ?? "";
     try {
       this.#host.admit(call.caller, path);

@@ -13,7 +13,10 @@ export const MIN_WINDOW_BYTES = 64 * 1024;
  * The ids of the HTTP/2 settings with which a port announces its capabilities. HTTP/2 reserves ids from 0xf000 for
  * experiments, and peers ignore unknown ones.
  */
-export const PortSetting = { tls: 0xf7d5, keepsStreams: 0xf7d6, acceptsGzip: 0xf7d7 } as const;
+export const PortSetting = { tls: 0xf7d5, keepsStreams: 0xf7d6, acceptsGzip: 0xf7d7, acceptsKeys: 0xf7d8 } as const;
+
+/** The values of `PortSetting.acceptsKeys`. */
+export const KeySetting = { besideOldProtocol: 1, only: 2 } as const;
 
 /** The maximum concurrent calls per connection. */
 export const MAX_CALLS_PER_CONNECTION = 1024;
@@ -74,6 +77,9 @@ export const END_GRACE_MS = 50;
 
 /** The first byte of a TLS connection (a handshake record). None of Ringtide's protocols starts with it. */
 export const TLS_HANDSHAKE = 0x16;
+
+/** A caller sends this byte before a handshake with a pre-shared key, which a server without a certificate answers. */
+export const KEY_MARKER = 0xf7;
 
 /**
  * The first byte of a framed Thrift connection: the high byte of the first message's length, which is short. Neither

@@ -1,5 +1,5 @@
 import { type Connection, type Listener, type Net, nullLogger } from "@ringtide/common";
-import { netConformance } from "@ringtide/common/conformance";
+import { netConformance, peerKeyConformance, TestKeys, testKey } from "@ringtide/common/conformance";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { createGrpcJsNet } from "../src/grpc-js/index.ts";
@@ -39,6 +39,18 @@ async function open(real: Net) {
 }
 
 netConformance("gRPC", () => open(createNet(environment())));
+
+peerKeyConformance("gRPC", () => open(createNet(environment())));
+
+netConformance("gRPC with a pre-shared key", () => {
+  const real = createNet(environment());
+  const keys = new TestKeys(testKey(1));
+  return open({
+    ...real,
+    listen: (address, options) => real.listen(address, { ...options, keys }),
+    connect: (address, options) => real.connect(address, { ...options, keys }),
+  });
+});
 
 netConformance("gRPC with gzip", () => open(createNet({ ...environment(), compresses: true })));
 

@@ -9,6 +9,7 @@ import {
   protectNewDirectory,
   requireLocalDirectory,
 } from "@ringtide/common/node";
+import { type NotedDirectory, noteDisk, requireNotedDisk } from "./disk-note.ts";
 
 interface Recorded {
   readonly hasCluster: boolean;
@@ -35,8 +36,26 @@ export function hasCluster(dataDirectory: string): boolean {
   return recordedIn(dataDirectory).hasCluster;
 }
 
+function notedDirectory(home: string, { dataDirs, clusterRpcIp }: Config): NotedDirectory {
+  const directory = absolutePath(dataDirs[0] ?? "data", home);
+  return { home, directory, host: clusterRpcIp, hasCluster: hasCluster(directory) };
+}
+
+/**
+ * Throws DISK_NOT_FOUND if the first data directory's disk is not mounted. It must precede the checks of a first start,
+ * whose advice would mislead.
+ */
+export async function requireMountedDisk(disk: Disk, home: string, config: Config, replaces: boolean): Promise<void> {
+  const noted = notedDirectory(home, config);
+  const others = config.dataDirs.slice(1).map((directory) => absolutePath(directory, home));
+  // Then the cluster refuses to start, with advice about the other directories.
+  if (!noted.hasCluster && others.some(isOtherDataDirectory)) return;
+  await requireNotedDisk(disk, noted, replaces || existsSync(`${noted.directory}/restore.json`));
+}
+
 /** Checks and prepares the directories up front, so that a permission error shows before the node waits for the other seeds. */
-export async function checkDirectories(disk: Disk, home: string, { dataDirs, logDir }: Config): Promise<void> {
+export async function checkDirectories(disk: Disk, home: string, config: Config): Promise<void> {
+  const { dataDirs, logDir } = config;
   const [first = "", ...others] = dataDirs.map((directory) => absolutePath(directory, home));
   for (const directory of [first, ...others]) requireLocalDirectory(directory, "data_dirs");
   if (logDir !== "") requireLocalDirectory(absolutePath(logDir, home), "log_dir");
@@ -61,6 +80,7 @@ export async function checkDirectories(disk: Disk, home: string, { dataDirs, log
   }
   for (const directory of used.data_dirs) await prepareDataDirectory(disk, directory);
   for (const directory of used.log_dir) await protectNewDirectory(absolutePath(directory, home));
+  if (!isFirstMissing) await noteDisk(disk, notedDirectory(home, config));
 }
 
 function requireDirectoryOrNothing(path: string): void {

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { asRingtideError, checkPassword, RingtideError } from "@ringtide/common";
+import { asRingtideError, checkRootPassword, RingtideError } from "@ringtide/common";
 import { readPasswordFile } from "@ringtide/common/node";
 import type { NodeOptions } from "./node-options.ts";
 
@@ -27,7 +27,7 @@ function read(path: string): string {
     // A UTF-16 or Latin-1 file would yield a password that nobody can type.
     if (password.includes("\0") || password.includes("\ufffd"))
       throw new RingtideError("CONFIG_INVALID_VALUE", "it is not saved as UTF-8");
-    checkPassword(password);
+    checkRootPassword(password);
     return password;
   } catch (error) {
     const { code, message } = asRingtideError(error);

@@ -1,5 +1,15 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
-import type { Compression, Compute, Config, EndpointName, HttpClient, Mailer, Passwords } from "@ringtide/common";
+import {
+  bindHostOf,
+  type Compression,
+  type Compute,
+  type Config,
+  type EndpointName,
+  type HttpClient,
+  type Mailer,
+  type Passwords,
+} from "@ringtide/common";
+import { isOwnMachine } from "@ringtide/common/node";
 import type { ScanThreads } from "@ringtide/query";
 import type { Certificates, FallbackProtocol, OpenEndpointPort } from "@ringtide/rpc";
 import type { Audit, ReceiversConfig } from "@ringtide/session";
@@ -43,6 +53,8 @@ export interface NodeOptions {
   readonly issueOwnerKey?: () => string | Promise<string>;
   /** Reads the password to set for root if it has none. With it, the node never serves clients without passwords. */
   readonly firstPassword?: () => string;
+  /** Tells the clients on this machine from others. Default: by the addresses of its network interfaces. */
+  readonly isOwnMachine?: (host: string) => boolean;
   readonly onFatal: (error: Error) => void;
   /** Called when the node has been removed from the cluster and should be closed. */
   readonly onRemoved?: ClusterOptions["onRemoved"];
@@ -64,4 +76,9 @@ export interface NodeOptions {
   readonly generationIntervalMs?: number;
   /** The rows of a merged block, for tests. All nodes of a cluster need the same value. */
   readonly blockRows?: number | undefined;
+}
+
+/** The list of interfaces omits one whose cable is unplugged, but its address still works on this machine. */
+export function ownMachineOf({ config, isOwnMachine: given }: NodeOptions): (host: string) => boolean {
+  return given ?? ((host) => host === bindHostOf(config) || isOwnMachine(host));
 }

@@ -10,7 +10,7 @@ import { WriteCheck } from "./health/write-check.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { measuredScans } from "./monitoring/scan-metrics.ts";
 import { NameWait } from "./name-wait.ts";
-import type { NodeOptions } from "./node-options.ts";
+import { type NodeOptions, ownMachineOf } from "./node-options.ts";
 import { clusterLimits, clusterOptions, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
@@ -146,12 +146,13 @@ function openReceivers({ config, ports, http, mailer, receivers }: NodeOptions, 
 }
 
 function openSessions(
-  { config, home, ports, parsing = ports.compute, passwords, audit, reload }: NodeOptions,
+  node: NodeOptions,
   cluster: RunningCluster,
   receivers: NodeReceivers,
   endpoints: Endpoints,
   ownerKey: string | undefined,
 ): SessionService {
+  const { config, home, ports, parsing = ports.compute, passwords, audit, reload } = node;
   const options: SessionServiceOptions = {
     cluster,
     clock: ports.clock,
@@ -175,6 +176,9 @@ function openSessions(
     passwords,
     audit,
     ownerKey,
+    needsPassword: config.needsPassword,
+    ownHost: config.clusterRpcIp,
+    isOwnMachine: ownMachineOf(node),
     receivers,
     translator: influxqlTranslator(cluster, ports.clock),
     loadConfiguration() {

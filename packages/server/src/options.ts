@@ -48,6 +48,7 @@ export function clusterOptions(
     bindHost: bindHostOf(config),
     ...formationOptions(foundingConfig(config), others),
     internalSecret: config.internalSecret,
+    internalSecretFile: config.internalSecretFile === "" ? undefined : absolutePath(config.internalSecretFile, home),
     tls: config.tls,
     replicas: config.defaultReplicaNum,
     groupsPerHeader: config.multiRaftFactor,

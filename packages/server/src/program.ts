@@ -43,7 +43,7 @@ import { loadGrammar } from "@ringtide/sql";
 import { type Arguments, readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { consoleUrl } from "./console/files.ts";
-import { checkDirectories, hasCluster } from "./directories.ts";
+import { checkDirectories, hasCluster, requireMountedDisk } from "./directories.ts";
 import { openEndpointRules } from "./endpoints/endpoint-rules.ts";
 import { RealSockets } from "./endpoints/sockets.ts";
 import { reportRetries } from "./file-retries.ts";
@@ -102,6 +102,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const environment = { logger, metrics, clock: systemClock, signal: stop.signal };
   const { net, disk, compute, ...connections } = await openResources(config, args.home, environment);
   const resolves = (host: string) => net.resolves(host);
+  await requireMountedDisk(disk, args.home, config, args.join?.replace === true);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
   await checkDirectories(disk, args.home, config);
@@ -149,7 +150,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   if (connections.openFiles !== undefined) connections.openFiles.nodeCount = () => cluster.members.length;
   giveUp?.cancel();
   await writeOwnerEndpoint(disk, dataDirectory, ownerEndpoint(config, args.home));
-  warnWhenOpen(cluster, config, logger);
+  warnWhenOpen(await node, config, logger);
   releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);
   // The compaction thread starts later, under load, and can reuse the code compiled so far.
@@ -212,8 +213,10 @@ function accessOptions(home: string, { auditLog }: Config, logger: Logger): Pick
   return { passwords: scryptPasswords, audit: auditTo(auditLog === "" ? logger : own(), systemClock) };
 }
 
-function warnWhenOpen({ metaState }: Node["cluster"], config: Config, logger: Logger): void {
-  if (metaState.access.isOpen && !isLoopback(bindHostOf(config))) logger.warn(OPEN_TO_ALL);
+function warnWhenOpen({ cluster, sessions }: Node, config: Config, logger: Logger): void {
+  if (!cluster.metaState.access.isOpen || isLoopback(bindHostOf(config))) return;
+  if (sessions.otherMachines.status.are !== "refused") logger.warn(OPEN_TO_ALL);
+  else logger.info("other machines cannot log in as root until it has a password: run `ringtide set-root-password`");
 }
 
 function die(logger: Logger, error: unknown): never {

@@ -63,7 +63,7 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
   [
     "no-secret",
     soundCluster({ 2: settings({ bindHost: "0.0.0.0" }) }),
-    "node 2 can be reached from other machines, and internal_secret is not set",
+    "node 2 can be reached from other machines, and the cluster still accepts the protocol of 0.6.0 without a secret",
   ],
   [
     "no-password",

@@ -1,7 +1,7 @@
 import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { type Logger, nullLogger, RingtideError } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { isOwnMachine, systemClock } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
@@ -46,14 +46,24 @@ it("answers 500 for a page that fails, and keeps running", async () => {
 });
 
 it("tells a client why /metrics is refused, without logging an error", async () => {
-  const codes = { UNAUTHENTICATED: 401, NO_PERMISSION: 403, OVERLOADED: 503 } as const;
+  const codes = { UNAUTHENTICATED: 401, NO_PERMISSION: 403, OVERLOADED: 503, NET_UNREACHABLE: 503 } as const;
   for (const code of Object.keys(codes) as (keyof typeof codes)[]) {
     const logIn = () => Promise.reject(new RingtideError(code, "for a reason"));
     const readiness = { serving: { sessions: { logIn } } } as unknown as Readiness;
-    const page = monitoringPages({} as NodeMetrics, readiness)["/metrics"];
-    const answer = await page?.({ authorization: undefined, from: "10.0.0.1:5000" });
+    const page = monitoringPages({} as NodeMetrics, readiness, isOwnMachine)["/metrics"];
+    const answer = await page?.({ authorization: undefined, origin: { from: "203.0.113.9:5000", endpoint: "http" } });
     expect(answer).toMatchObject({ status: codes[code], text: "for a reason\n" });
   }
+});
+
+it("shows the metrics of a starting node only on its own machine, and not through a proxy", async () => {
+  const metrics = { render: async () => "up 1" } as NodeMetrics;
+  const page = monitoringPages(metrics, readiness, isOwnMachine)["/metrics"];
+  const statusFor = async (from: string, isRelayed = false) =>
+    (await page?.({ authorization: undefined, origin: { from, endpoint: "http", isRelayed } }))?.status;
+  expect(await statusFor("127.0.0.1:5000")).toBe(200);
+  expect(await statusFor("127.0.0.1:5000", true)).toBe(503);
+  expect(await statusFor("203.0.113.9:5000")).toBe(503);
 });
 
 it("does not read the body of a request, and refuses what is not HTTP", async () => {

@@ -17,7 +17,10 @@ const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$|api\/v
 it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags: {} });
-  const routes = httpPortRoutes({ config } as EndpointHost, monitoringPages({} as NodeMetrics, {} as Readiness));
+  const routes = httpPortRoutes(
+    { config } as EndpointHost,
+    monitoringPages({} as NodeMetrics, {} as Readiness, () => true),
+  );
   const mounted = routes
     .filter(({ path }) => !DESCRIBED_ELSEWHERE.test(path))
     .flatMap(({ path, methods }) => methods.map((method) => `${method.toLowerCase()} ${path}`));

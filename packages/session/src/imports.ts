@@ -65,7 +65,7 @@ export async function takeImport(
     );
     if (paths.length > 0 && source !== undefined) await cluster.data.widen({ paths, onlyInferred: false });
     if (deletes) await cluster.deletions.listSynced(command, principal.name);
-    const sender = { protocol: "sync", ...(signal && { abandoned: () => signal }) } as const;
+    const sender = { user: principal.name, protocol: "sync", ...(signal && { abandoned: () => signal }) } as const;
     const written = await gate.run(sender, bytes, () => cluster.data.write(command, undefined));
     if (deletes) guard.note(principal, "deletes", `${command.items.length} deletions of another cluster below ${path}`);
     return written;

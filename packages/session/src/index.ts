@@ -1,8 +1,10 @@
 export type { Audit, AuditEvent } from "./access/audit.ts";
 export { callerOf } from "./access/caller.ts";
-export { type LogInRequest, stillBehind } from "./access/log-ins.ts";
+export { stillBehind } from "./access/log-ins.ts";
 export type { Need } from "./access/needs.ts";
+export type { ClientOrigin } from "./access/other-machines.ts";
 export type { Principal } from "./access/principal.ts";
+export { abortOnFailedCheck } from "./access/recheck.ts";
 export { knownEverywhere } from "./admin/known-everywhere.ts";
 export { MAX_REPORTED_QUERIES } from "./admin/running-queries.ts";
 export { usageOf } from "./admin/usage.ts";

@@ -45,6 +45,11 @@ export interface SessionServiceOptions {
   readonly passwords: Passwords;
   /** A key that the owner of the data directory may use as root's password. */
   readonly ownerKey: string | undefined;
+  /** `needs_password`. */
+  readonly needsPassword: boolean;
+  /** The host that this node advertises. */
+  readonly ownHost: string;
+  readonly isOwnMachine: (host: string) => boolean;
   readonly perUser: PerUser;
   readonly audit: Audit;
   /** Without it, this node cannot run continuous queries in InfluxQL. */

@@ -7,6 +7,7 @@ import {
   hasCode,
   msText,
   RingtideError,
+  supports,
   type Timer,
 } from "@ringtide/common";
 import {
@@ -20,6 +21,7 @@ import {
 } from "@ringtide/query";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
+import { abortOnFailedCheck } from "./access/recheck.ts";
 import { notesOn } from "./access/view.ts";
 import { RunningQueries } from "./admin/running-queries.ts";
 import type { SessionServiceOptions } from "./options.ts";
@@ -35,7 +37,7 @@ export interface QueryTimeLimits {
   readonly timeoutMs: number;
   /** How long a client may pause reading. It also limits the wait for admission if the client set no timeout. */
   readonly unreadMs: number;
-  /** True if unread results hold memory that other queries need. Each may then stay unread for only `timeoutMs`. */
+  /** True if the user's unread results hold memory that other queries need. Each may then stay unread for only `timeoutMs`. */
   readonly isCrowded: () => boolean;
   /** Called on timeout. The query must release its resources. */
   readonly end: (error: RingtideError) => void;
@@ -218,6 +220,9 @@ type ResultForms = Pick<
   | "integerSources"
 >;
 
+/** The options that follow from the node and the session. */
+type QuerySettings = Pick<QueryOptions, "precision" | "zone" | "answers" | "maxMemoryBytes" | "user" | "lastNames">;
+
 interface BegunQuery {
   /**
    * Starts the statement, or another that reads the same paths. Resolves when the columns are known. With `within`, it
@@ -331,7 +336,7 @@ export class Queries {
   /** Calls `goOn` when the query is admitted. */
   async #begin<T>(asked: AskedQuery, goOn: (query: BegunQuery) => T | Promise<T>): Promise<T> {
     const { session, statement, request, now, watch } = asked;
-    const { clock, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
+    const { clock } = this.#options;
     const consistency = request.consistency ?? this.#options.defaultConsistency;
     const abort = new AbortController();
     try {
@@ -340,7 +345,7 @@ export class Queries {
       watch.end();
       throw error;
     }
-    const time = this.#timeFor(request, abort);
+    const time = this.#timeFor(asked, abort);
     const { deadline } = time;
     const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
     request.signal.addEventListener("abort", onGone, { once: true });
@@ -351,7 +356,9 @@ export class Queries {
     const { onServed } = places;
     const isTraced = this.traces;
     const log = queryLog(this.#options, { sql: request.sql, deadline, isTraced });
+    const endChecks = abortOnFailedCheck(abort, clock, watch.check);
     const finish = (error?: unknown) => {
+      endChecks();
       log(rows);
       time.over();
       request.signal.removeEventListener("abort", onGone);
@@ -370,10 +377,8 @@ export class Queries {
       // If the client disconnects, the listener may never read the rows, so the abort must do the cleanup.
       abort.signal.addEventListener("abort", () => finish(), { once: true });
       const { signal } = abort;
-      const { zone, dialect } = session;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
-      const style = { precision, zone, answers: dialect.answers };
-      const options = { now, maxMemoryBytes, deadline, signal, traces, progress, lastNames: this.#lastNames, ...style };
+      const options = { ...this.#settingsFor(session), now, deadline, signal, traces, progress };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, query };
       const open: BegunQuery["open"] = async (one, forms, within) => {
@@ -390,6 +395,12 @@ export class Queries {
       finish(error);
       throw places.explain(endOf(error, abort.signal, deadline));
     }
+  }
+
+  #settingsFor({ zone, dialect, principal }: Session): QuerySettings {
+    const { cluster, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
+    const user = supports(cluster.metaState, "fragmentUsers") ? principal.name : undefined;
+    return { precision, zone, answers: dialect.answers, maxMemoryBytes, user, lastNames: this.#lastNames };
   }
 
   async #waitForSlot({ session, request }: AskedQuery, time: QueryTime, signal: AbortSignal): Promise<QueryPlace> {
@@ -415,13 +426,13 @@ export class Queries {
     return { query: listed.number, progress, end };
   }
 
-  #timeFor(request: StatementRequest, abort: AbortController): QueryTime {
+  #timeFor({ session, request }: AskedQuery, abort: AbortController): QueryTime {
     const { clock, queryTimeoutMs, sessionTimeoutMs } = this.#options;
     return new QueryTime({
       clock,
       timeoutMs: request.timeoutMs > 0 ? request.timeoutMs : queryTimeoutMs,
       unreadMs: sessionTimeoutMs,
-      isCrowded: () => this.#gate.isCrowded,
+      isCrowded: () => this.#gate.isCrowdedBy(session),
       end: (error) => abort.abort(error),
     });
   }

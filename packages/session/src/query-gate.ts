@@ -1,4 +1,4 @@
-import { type Clock, RingtideError } from "@ringtide/common";
+import { type Clock, RingtideError, UserShares } from "@ringtide/common";
 
 /** A queue that serves owners round-robin, however many items each has queued. One owner's items stay in order. */
 class FairLine<Item extends { readonly owner: object }> {
@@ -57,7 +57,7 @@ const TURNS_IN_MEAN = 32;
 
 export interface QueryGateLimits {
   readonly clock: Clock;
-  /** The maximum number of queries that execute concurrently. */
+  /** The maximum number of queries that execute concurrently, without the spare slot. */
   readonly maxWorking: number;
   /** The memory that one executing query may need. */
   readonly queryMemoryBytes: number;
@@ -67,6 +67,7 @@ export interface QueryGateLimits {
 
 /** The owner of a query: a session. */
 export interface QueryOwner {
+  readonly principal: { readonly name: string };
   /** The number of its statements that are running or waiting. */
   readonly running: number;
 }
@@ -74,6 +75,7 @@ export interface QueryOwner {
 /** One query's state at the gate. Only the gate changes it. */
 export interface QueryPlace {
   readonly owner: QueryOwner;
+  readonly user: string;
   state: "works" | "rests" | "left";
   /** The memory that the query holds while it waits for its client. */
   heldBytes: number;
@@ -86,22 +88,48 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
+/** The waiting queries of one user. */
+class UserLine {
+  /** Queries that wait for their first slot. */
+  readonly fresh = new FairLine<Waiter>();
+  /** Queries that wait to resume. */
+  readonly begun = new FairLine<Waiter>();
+  #begunInRow = 0;
+
+  get length(): number {
+    return this.fresh.length + this.begun.length;
+  }
+
+  /**
+   * Queries that have already started go first, so that their memory is freed soon. But a new query is admitted
+   * regularly, even while long results are being read.
+   */
+  nextLine(): FairLine<Waiter> {
+    const resumes = this.begun.length > 0 && (this.fresh.length === 0 || this.#begunInRow < MAX_BEGUN_IN_ROW);
+    this.#begunInRow = resumes ? this.#begunInRow + 1 : 0;
+    return resumes ? this.begun : this.fresh;
+  }
+}
+
 /**
- * Admission control: limits how many queries execute concurrently on a node, and thereby their memory. The others wait,
- * and sessions are served round-robin, so a session with a thousand queries does not delay one with a single query. A
- * query that waits for its client "rests": it releases its slot, and is charged only for the memory that it really
+ * Admission control: limits how many queries execute concurrently on a node, and thereby their memory. The others wait.
+ * A free slot goes to the user with the fewest, whose sessions are served round-robin. A running query cannot be made to
+ * give up its slot, so there is a spare one for a user who has none.
+ *
+ * A query that waits for its client "rests": it releases its slot, and is charged only for the memory that it really
  * holds. So a slow client blocks neither other clients nor its own other queries.
  */
 export class QueryGate {
   readonly #limits: QueryGateLimits;
-  /** Queries that wait for their first slot. */
-  readonly #new = new FairLine<Waiter>();
-  /** Queries that wait to resume. */
-  readonly #begun = new FairLine<Waiter>();
-  #begunInRow = 0;
-  #working = 0;
-  #restingBytes = 0;
-  #waitingBytes = 0;
+  /** The users who have waiting queries. The one who was served last comes last. */
+  readonly #lines = new Map<string, UserLine>();
+  readonly #working = new UserShares();
+  readonly #restingBytes = new UserShares();
+  readonly #waitingBytes = new UserShares();
+  /** The number of queries that wait for their first slot. */
+  #freshCount = 0;
+  /** The running query that took the spare slot, unless a usual slot has been free since. */
+  #spare: QueryPlace | undefined;
   #lastTurnMs = 0;
   #msBetweenTurns = 0;
 
@@ -109,15 +137,16 @@ export class QueryGate {
     this.#limits = limits;
   }
 
-  /** The current number of slots. At least one, or resting queries could never finish. */
+  /** The current number of slots, without the spare. At least one, or resting queries could never finish. */
   get #mostWorking(): number {
     const { maxWorking, queryMemoryBytes, allMemoryBytes } = this.#limits;
-    return Math.max(1, Math.min(maxWorking, Math.floor((allMemoryBytes - this.#restingBytes) / queryMemoryBytes)));
+    const freeBytes = allMemoryBytes - this.#restingBytes.total;
+    return Math.max(1, Math.min(maxWorking, Math.floor(freeBytes / queryMemoryBytes)));
   }
 
-  /** True while unread results hold more than half of the query memory. */
-  get isCrowded(): boolean {
-    return this.#restingBytes * 2 > this.#limits.allMemoryBytes;
+  /** True while unread results hold more than half of the query memory, unless another user is the cause. */
+  isCrowdedBy({ principal }: QueryOwner): boolean {
+    return this.#restingBytes.exceeds(principal.name, 0, this.#limits.allMemoryBytes / 2);
   }
 
   /**
@@ -127,50 +156,62 @@ export class QueryGate {
   async enter(owner: QueryOwner, statement: string, signal: AbortSignal): Promise<QueryPlace> {
     const bytes = WAITING_BYTES + statement.length * BYTES_PER_CHARACTER;
     this.#refuseWhenFull(owner, bytes);
-    const place: QueryPlace = { owner, state: "rests", heldBytes: 0 };
-    this.#waitingBytes += bytes;
+    const place: QueryPlace = { owner, user: owner.principal.name, state: "rests", heldBytes: 0 };
+    this.#waitingBytes.add(place.user, bytes);
     try {
-      await this.#turn(place, this.#new, signal);
+      await this.#turn(place, "fresh", signal);
     } finally {
-      this.#waitingBytes -= bytes;
+      this.#waitingBytes.add(place.user, -bytes);
     }
     return place;
   }
 
   /** Like `enter` if a slot is free. Otherwise returns undefined. */
   tryEnter(owner: QueryOwner): QueryPlace | undefined {
-    if (!this.#hasFreeSlot) return undefined;
+    const user = owner.principal.name;
+    if (!this.#mayStartAtOnce(user)) return undefined;
     this.#refuseWhenFull(owner, 0);
-    this.#working++;
-    return { owner, state: "works", heldBytes: 0 };
+    const place: QueryPlace = { owner, user, state: "rests", heldBytes: 0 };
+    this.#begin(place);
+    return place;
   }
 
   /** Like `resume`, but returns false if the query would have to wait. */
   tryResume(place: QueryPlace): boolean {
-    if (place.state === "rests" && this.#hasFreeSlot) this.#begin(place);
+    if (place.state === "rests" && this.#mayStartAtOnce(place.user)) this.#begin(place);
     return place.state !== "rests";
   }
 
-  get #hasFreeSlot(): boolean {
-    return this.#new.length + this.#begun.length === 0 && this.#working < this.#mostWorking;
+  #mayStartAtOnce(user: string): boolean {
+    return this.#lines.size === 0 && this.#hasSlotFor(user);
+  }
+
+  #hasSlotFor(user: string): boolean {
+    const slots = this.#mostWorking;
+    if (this.#working.total < slots) return true;
+    // Unread results reduce the slots while queries run, so more may be running although the spare is free.
+    return this.#working.of(user) === 0 && (this.#working.total === slots || this.#spare === undefined);
   }
 
   #refuseWhenFull(owner: QueryOwner, bytes: number): void {
     const { allMemoryBytes } = this.#limits;
-    if (this.#restingBytes >= allMemoryBytes)
+    const user = owner.principal.name;
+    if (this.#restingBytes.exceeds(user, 1, allMemoryBytes))
       throw this.#refusal(
-        `unread query results hold ${this.#restingBytes} bytes on this node: clients must read their open results to the end or cancel the queries`,
+        `unread query results hold ${this.#restingBytes.total} bytes on this node, ${this.#restingBytes.of(user)} of them for user ${user}: clients must read their open results to the end or cancel the queries`,
       );
     if (owner.running > MAX_OF_SESSION)
       throw this.#refusal(`${MAX_OF_SESSION} queries of this session are running or waiting on this node`);
     // A statement of any length may wait if it is the only one.
-    if (this.#new.length > 0 && this.#waitingBytes + bytes > allMemoryBytes / WAITING_PART)
-      throw this.#refusal(`${this.#working} queries are running and ${this.#new.length} are waiting on this node`);
+    if (this.#freshCount > 0 && this.#waitingBytes.exceeds(user, bytes, allMemoryBytes / WAITING_PART))
+      throw this.#refusal(
+        `${this.#working.total} queries are running and ${this.#freshCount} are waiting on this node, ${this.#lines.get(user)?.fresh.length ?? 0} of them for user ${user}`,
+      );
   }
 
   /** Builds an error with a retry time by which half of the waiting queries should have been admitted. */
   #refusal(why: string): RingtideError {
-    const halfMs = Math.ceil((this.#new.length / 2) * this.#msBetweenTurns);
+    const halfMs = Math.ceil((this.#freshCount / 2) * this.#msBetweenTurns);
     const retryAfterMs = Math.min(Math.max(halfMs, MIN_RETRY_AFTER_MS), MAX_RETRY_AFTER_MS);
     const message = `${why}. Retry in ${Math.ceil(retryAfterMs / 1000)} s`;
     return new RingtideError("OVERLOADED", message, { details: { retryAfterMs } });
@@ -179,8 +220,8 @@ export class QueryGate {
   /** Releases the slot of a query that waits for its client and holds `heldBytes` meanwhile. */
   rest(place: QueryPlace, heldBytes: number): void {
     if (place.state !== "works") return;
-    this.#working--;
-    this.#restingBytes += heldBytes;
+    this.#freeSlot(place);
+    this.#restingBytes.add(place.user, heldBytes);
     place.state = "rests";
     place.heldBytes = heldBytes;
     this.#admit();
@@ -188,16 +229,21 @@ export class QueryGate {
 
   /** Resolves when a resting query has a slot again, or rejects with the signal's reason. */
   resume(place: QueryPlace, signal: AbortSignal): Promise<void> {
-    return this.#turn(place, this.#begun, signal);
+    return this.#turn(place, "begun", signal);
   }
 
-  async #turn(place: QueryPlace, line: FairLine<Waiter>, signal: AbortSignal): Promise<void> {
+  async #turn(place: QueryPlace, kind: "fresh" | "begun", signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (this.tryResume(place)) return;
-    if (this.#new.length === 0) this.#lastTurnMs = this.#limits.clock.monotonicMs();
+    if (this.#freshCount === 0) this.#lastTurnMs = this.#limits.clock.monotonicMs();
+    const line = this.#lines.get(place.user) ?? new UserLine();
+    this.#lines.set(place.user, line);
     await new Promise<void>((resolve, reject) => {
       const onAbort = () => {
-        line.remove(waiter);
+        if (line[kind].remove(waiter)) {
+          if (kind === "fresh") this.#freshCount--;
+          if (line.length === 0) this.#lines.delete(place.user);
+        }
         reject(signal.reason);
       };
       const waiter: Waiter = {
@@ -210,48 +256,60 @@ export class QueryGate {
         },
       };
       signal.addEventListener("abort", onAbort, { once: true });
-      line.add(waiter);
+      line[kind].add(waiter);
+      if (kind === "fresh") this.#freshCount++;
       this.#admit();
     });
   }
 
   leave(place: QueryPlace): void {
-    if (place.state === "works") this.#working--;
-    if (place.state === "rests") this.#restingBytes -= place.heldBytes;
+    if (place.state === "works") this.#freeSlot(place);
+    if (place.state === "rests") this.#restingBytes.add(place.user, -place.heldBytes);
     place.state = "left";
     this.#admit();
   }
 
   #admit(): void {
-    while (this.#new.length + this.#begun.length > 0 && this.#working < this.#mostWorking) {
-      const waiter = this.#next();
-      if (waiter === undefined) return;
+    for (let waiter = this.#next(); waiter !== undefined; waiter = this.#next()) {
       if (waiter.signal.aborted) continue; // its own listener is about to reject it
       this.#begin(waiter.place);
       waiter.resolve();
     }
   }
 
-  /**
-   * Queries that have already started go first, so that their memory is freed soon. But a new query is admitted
-   * regularly, even while long results are being read.
-   */
+  /** Removes and returns the next query of the user with the fewest slots, if there is a slot for that user. */
   #next(): Waiter | undefined {
-    if (this.#begun.length > 0 && (this.#new.length === 0 || this.#begunInRow < MAX_BEGUN_IN_ROW)) {
-      this.#begunInRow++;
-      return this.#begun.next();
+    let user: string | undefined;
+    for (const other of this.#lines.keys()) {
+      if (user === undefined || this.#working.of(other) < this.#working.of(user)) user = other;
+      if (this.#working.of(user) === 0) break;
     }
-    if (this.#new.length === 0) return undefined;
-    this.#begunInRow = 0;
+    if (user === undefined || !this.#hasSlotFor(user)) return undefined;
+    const line = this.#lines.get(user) as UserLine;
+    const from = line.nextLine();
+    const waiter = from.next();
+    this.#lines.delete(user);
+    if (line.length > 0) this.#lines.set(user, line);
+    if (from === line.fresh) this.#noteFirstTurn();
+    return waiter;
+  }
+
+  #noteFirstTurn(): void {
     const nowMs = this.#limits.clock.monotonicMs();
+    this.#freshCount--;
     this.#msBetweenTurns += (nowMs - this.#lastTurnMs - this.#msBetweenTurns) / TURNS_IN_MEAN;
     this.#lastTurnMs = nowMs;
-    return this.#new.next();
   }
 
   #begin(place: QueryPlace): void {
-    this.#restingBytes -= place.heldBytes;
-    this.#working++;
+    this.#spare = this.#working.total >= this.#mostWorking ? place : undefined;
+    this.#restingBytes.add(place.user, -place.heldBytes);
+    this.#working.add(place.user, 1);
     place.state = "works";
+  }
+
+  #freeSlot(place: QueryPlace): void {
+    this.#working.add(place.user, -1);
+    if (this.#spare === place) this.#spare = undefined;
   }
 }

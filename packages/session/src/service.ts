@@ -1,10 +1,11 @@
-import { type ExpiredRows, ROOT_USER, type Written } from "@ringtide/cluster";
+import { type ExpiredRows, ROOT_USER, type Served, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 import { type ParsedStatement, parseInTurns, type Statement, type Syntax } from "@ringtide/sql";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
 import { lists, type Need } from "./access/needs.ts";
+import { type ClientLogIn, OtherMachines } from "./access/other-machines.ts";
 import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
@@ -56,6 +57,7 @@ export class SessionService {
   /** Listeners pass every write through it, before they parse the rows. */
   readonly writeGate: WriteGate;
   readonly defaultPolicies: DefaultPolicies;
+  readonly otherMachines: OtherMachines;
   readonly #options: SessionServiceOptions;
   readonly #sessions: OpenSessions;
   readonly #executors: Executors;
@@ -67,6 +69,7 @@ export class SessionService {
   constructor(options: SessionServiceOptions) {
     this.#options = options;
     this.#logIns = new LogIns(options);
+    this.otherMachines = new OtherMachines(options, this.#logIns);
     this.#guard = new Guard(options);
     this.#sessions = new OpenSessions({
       ...this.#guard,
@@ -144,9 +147,14 @@ export class SessionService {
     return this.#sessions.count;
   }
 
-  /** Authenticates a client. Throws UNAUTHENTICATED for a wrong user or password. */
-  logIn(request: LogInRequest): Promise<Principal> {
-    return this.#logIns.logIn(request);
+  /** Authenticates a client. Throws UNAUTHENTICATED for a wrong user or password; see also `OtherMachines`. */
+  logIn(request: ClientLogIn): Promise<Principal> {
+    return this.otherMachines.logIn(request);
+  }
+
+  /** Catches up with the meta leader before a console login is declared unknown. Concurrent callers share the work. */
+  catchUpForToken(): Promise<Served> {
+    return this.#logIns.catchUpForToken();
   }
 
   /** Throws UNAUTHENTICATED unless the caller presents the owner key of this node's data directory. */
@@ -162,7 +170,7 @@ export class SessionService {
     return session;
   }
 
-  /** Throws UNAUTHENTICATED if the user was dropped or the password has changed since the login. */
+  /** Throws UNAUTHENTICATED if the user was dropped, the password has changed or the token has ended since the login. */
   requireCurrent(principal: Principal): void {
     this.#guard.requireCurrent(principal);
   }
@@ -176,17 +184,17 @@ export class SessionService {
     return this.#sessions.has(id);
   }
 
-  /** Throws SESSION_UNKNOWN if the session is not open here, or if its user must log in again. */
-  session(id: number): Session {
-    return this.#sessions.require(id);
+  /** Throws SESSION_UNKNOWN if the session is not open here for that holder, or if its user must log in again. */
+  session(id: number, holder?: string): Session {
+    return this.#sessions.require(id, holder);
   }
 
   storageGroupOf(path: string): string | undefined {
     return this.#options.cluster.metaState.storageGroupOf(path);
   }
 
-  close(id: number): void {
-    this.#sessions.close(id);
+  close(id: number, holder?: string): void {
+    this.#sessions.close(id, holder);
   }
 
   /** Creates a root session for one internal query. It is not registered, so no client can use it. */

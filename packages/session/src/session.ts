@@ -9,6 +9,8 @@ export class Session {
   readonly id: number;
   /** Renewed when the client logs in again. */
   principal: Principal;
+  /** See `OpenRequest`. The latest login replaces it. */
+  holder: string | undefined;
   readonly dialect: Dialect;
   #zone: string;
   #sequence = 0;
@@ -19,9 +21,10 @@ export class Session {
   lastUsedMs: number;
   readonly #statements = new Map<number, AbortController>();
 
-  constructor({ session, principal, zone, dialect = "ringtide" }: OpenRequest, nowMs: number) {
+  constructor({ session, principal, holder, zone, dialect = "ringtide" }: OpenRequest, nowMs: number) {
     this.id = session;
     this.principal = principal;
+    this.holder = holder;
     this.dialect = DIALECTS[dialect];
     this.#zone = checkZone(zone);
     this.lastUsedMs = nowMs;
@@ -112,6 +115,11 @@ export class Session {
 export interface OpenRequest {
   readonly session: number;
   readonly principal: Principal;
+  /**
+   * Identifies the client that has logged in, if clients refer to the session by its id. Only calls with the same holder
+   * find the session. Listeners that choose the id themselves have none.
+   */
+  readonly holder?: string;
   /** Empty selects the node's time zone. */
   readonly zone: string;
   /** The SQL dialect. Default: Ringtide's own. */

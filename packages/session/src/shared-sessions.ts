@@ -7,6 +7,7 @@ import {
   type RequestId,
   RingtideError,
   randomId,
+  UserShares,
   within,
 } from "@ringtide/common";
 import { MAX_OUTCOMES } from "@ringtide/engine";
@@ -49,13 +50,14 @@ export interface SharedWrite {
 
 /**
  * Sessions for clients that have none of their own, as in HTTP and MQTT. All requests of one user on one port and in
- * one dialect share a session, so any number of them counts once against `max_sessions_per_user`.
+ * one dialect share a session, so any number of them counts once against `max_sessions_per_user`. Each token has
+ * sessions of its own, because they have its rights and end with it.
  */
 export class SharedSessions {
   readonly #parts: SharedSessionsParts;
   readonly #ids = new Map<string, number>();
   readonly #sequences: WriteNumbers[] = [];
-  #bytes = 0;
+  readonly #bytes = new UserShares();
   /** Resolves when the next write ends. */
   #released = deferred<void>();
 
@@ -65,12 +67,12 @@ export class SharedSessions {
 
   /**
    * Returns the user's session, and reopens it if it was closed for being idle. Do not keep it or change its zone.
-   * Throws UNAUTHENTICATED if the password has changed since this login.
+   * Throws UNAUTHENTICATED if this login has ended.
    */
   sessionOf(principal: Principal, dialect: DialectName = "ringtide"): Session {
     const { clock, random, guard, open } = this.#parts;
     guard.requireCurrent(principal);
-    const key = `${principal.endpoint} ${dialect} ${principal.name}`;
+    const key = `${principal.endpoint} ${dialect} ${principal.token?.hash ?? ""} ${principal.name}`;
     const id = this.#ids.get(key) ?? randomId(random);
     if (this.#ids.size >= MAX_IDS) this.#ids.clear();
     this.#ids.set(key, id);
@@ -92,9 +94,10 @@ export class SharedSessions {
     const sizeBytes = bytes + WRITE_BYTES;
     const deadline = new Deadline(clock, MEMORY_WAIT_MS);
     const overloaded = () =>
-      new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
+      new RingtideError("OVERLOADED", `${this.#bytes.total} bytes of writes are in progress on this node: retry later`);
     // One write may exceed the limit. If a large one had to fit, small ones would pass it forever.
-    while (this.#bytes >= maxBytes) await within(this.#released.promise, clock, deadline.leftMs, overloaded);
+    while (this.#bytes.exceeds(principal.name, 1, maxBytes))
+      await within(this.#released.promise, clock, deadline.leftMs, overloaded);
     const session = this.sessionOf(principal, dialect);
     const taken: (readonly [WriteNumbers, RequestId])[] = [];
     const nextRequest = (): RequestId => {
@@ -103,11 +106,11 @@ export class SharedSessions {
       taken.push([numbers, request]);
       return request;
     };
-    this.#bytes += sizeBytes;
+    this.#bytes.add(principal.name, sizeBytes);
     try {
       return await act({ session, nextRequest });
     } finally {
-      this.#bytes -= sizeBytes;
+      this.#bytes.add(principal.name, -sizeBytes);
       this.#released.resolve();
       this.#released = deferred();
       for (const [numbers, request] of taken) numbers.end(request);

@@ -10,6 +10,16 @@ import {
   type Timer,
   yieldTurn,
 } from "@ringtide/common";
+import {
+  type Queue,
+  type WaitingWrite,
+  type Write,
+  type WriteProtocol,
+  WriteQueues,
+  type WriteSender,
+} from "./write-queues.ts";
+
+export type { WriteProtocol, WriteSender };
 
 const KIB = 1024;
 
@@ -20,6 +30,11 @@ const MIN_WRITES = 4;
 const MIN_BYTES = 2048 * KIB;
 /** Under overload, those minimums could be seconds of work for a slow machine. Two writes still overlap CPU and disk. */
 const MIN_WRITES_OVERLOADED = 2;
+/**
+ * A queue with no write in progress may start one beyond the limit, while fewer queues than this have one. It is more
+ * than one user has protocols. Without it, a user per device would disable the limit.
+ */
+const MAX_BUSY_QUEUES = 12;
 /** A write that takes longer waits for something other than capacity, and no longer counts against the limit. */
 const STUCK_MS = 5000;
 /** The bytes that are admitted in one event loop iteration, so that probes and heartbeats are served in between. */
@@ -39,16 +54,6 @@ const NO_PAUSE_MS = 500;
 const FEW_SENDERS = 64;
 /** The longest wait if there are more senders. It outlasts an election, and leaves 2 s of Telegraf's 5 s for the write. */
 const SHORT_WAIT_MS = 3000;
-/** If this many senders give up in short succession, the queue is too long for their timeouts. */
-const ABANDONING_SENDERS = 4;
-/** A sender that leaves sooner says nothing about the queue: some devices never wait for a response. */
-const MIN_TIMEOUT_MS = 500;
-/** A queue counts as overloaded for this long after the last sign of overload. */
-const OVERLOAD_MS = 5000;
-/** Early rejections prolong that state only up to this time, or they would continue at a load that could simply wait. */
-const MAX_OVERLOAD_MS = 20_000;
-/** A queue that rejects writes is no longer overloaded once it has been empty for this long. */
-const DRAINED_MS = 500;
 /** If the node has writes to work on for less than this share of the time, slow senders cause the waits for memory. */
 const MIN_BUSY_SHARE = 2 / 3;
 /** The weight of the latest sample in a moving average. */
@@ -56,38 +61,8 @@ const SAMPLE_WEIGHT = 0.1;
 const SWEEP_MS = 100;
 const MIN_RETRY_AFTER_MS = 500;
 
-interface Policy {
-  readonly maxWaitMs: number;
-  /** The mean delay that a rejected sender is asked for. Absent if the protocol has backpressure instead. */
-  readonly retryAfterMs?: number;
-}
-
-/** InfluxDB's clients drop a batch after five attempts, so these must not follow each other quickly. */
-const HTTP: Policy = { maxWaitMs: 30_000, retryAfterMs: 10_000 };
-/** IoTDB's clients do not retry, MQTT cannot reject a message, and a sync client would resend its whole window. */
-const BACKPRESSURE: Policy = { maxWaitMs: 30_000 };
-const POLICIES = {
-  line: HTTP,
-  sql: HTTP,
-  rest: HTTP,
-  // By default, the client library gives up on an attempt after 10 s, and does not tell the node.
-  client: { maxWaitMs: 7000, retryAfterMs: 2000 },
-  iotdb: BACKPRESSURE,
-  mqtt: BACKPRESSURE,
-  sync: BACKPRESSURE,
-} satisfies Record<string, Policy>;
-
-export type WriteProtocol = keyof typeof POLICIES;
-
 /** Why a write was not executed: the node rejected it, or its sender disconnected while it waited. */
 export type ShedReason = "rejected" | "abandoned";
-
-/** The origin of writes: a connection, or an HTTP request. */
-export interface WriteSender {
-  readonly protocol: WriteProtocol;
-  /** Returns a signal that aborts when the sender gives up. It is called only if a write has to wait. */
-  readonly abandoned?: (isOverloaded: boolean) => AbortSignal;
-}
 
 /** The history of a request that is admitted in several parts. */
 export interface WriteProgress {
@@ -111,117 +86,20 @@ export interface WriteGateOptions {
   readonly onShed: (protocol: WriteProtocol, reason: ShedReason, isOverloaded: boolean) => void;
 }
 
-interface Write {
-  readonly queue: Queue;
-  readonly bytes: number;
-}
-
-interface WaitingWrite extends Write {
-  readonly sender: WriteSender;
-  readonly signal: AbortSignal | undefined;
-  readonly sinceMs: number;
-  readonly isContinued: boolean;
-  /** Undefined while it waits for memory instead of admission. */
-  readonly start: (() => void) | undefined;
-  readonly reject: (error: RingtideError) => void;
-}
-
-/** The waiting writes of one protocol. */
-class Queue {
-  readonly protocol: WriteProtocol;
-  readonly policy: Policy;
-  /** In order of arrival. */
-  readonly waiting = new Set<WaitingWrite>();
-  waitingBytes = 0;
-  /** The part of `waitingBytes` that is received, and waits only for admission. */
-  receivedBytes = 0;
-  running = 0;
-  /** Advances with each admission. The queue with the lowest value goes next, so protocols get equal shares. */
-  servedBytes = 0;
-  #removedAtMs = Number.NEGATIVE_INFINITY;
-  #longWaitAtMs = Number.NEGATIVE_INFINITY;
-  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
-  #abandoned: readonly { readonly signal: AbortSignal; readonly atMs: number }[] = [];
-
-  constructor(protocol: WriteProtocol) {
-    this.protocol = protocol;
-    this.policy = POLICIES[protocol];
-  }
-
-  get mayReject(): boolean {
-    return this.policy.retryAfterMs !== undefined;
-  }
-
-  get hasManySenders(): boolean {
-    return new Set(this.waiting.values().map(({ sender }) => sender)).size > FEW_SENDERS;
-  }
-
-  add(write: WaitingWrite, nowMs: number): void {
-    if (this.#isDrained(nowMs)) this.endOverload();
-    this.waiting.add(write);
-    this.waitingBytes += write.bytes;
-    if (write.start !== undefined) this.receivedBytes += write.bytes;
-  }
-
-  remove(write: WaitingWrite, nowMs: number): boolean {
-    if (!this.waiting.delete(write)) return false;
-    this.waitingBytes -= write.bytes;
-    if (write.start !== undefined) this.receivedBytes -= write.bytes;
-    this.#removedAtMs = nowMs;
-    return true;
-  }
-
-  isOverloaded(nowMs: number): boolean {
-    return nowMs < this.#overloadedUntilMs && !this.#isDrained(nowMs);
-  }
-
-  #isDrained(nowMs: number): boolean {
-    return this.mayReject && this.waiting.size === 0 && nowMs - this.#removedAtMs >= DRAINED_MS;
-  }
-
-  endOverload(): void {
-    this.#overloadedUntilMs = Number.NEGATIVE_INFINITY;
-  }
-
-  noteLongWait(nowMs: number): void {
-    this.#longWaitAtMs = nowMs;
-    this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
-  }
-
-  noteRejection(nowMs: number): void {
-    this.#overloadedUntilMs = Math.min(nowMs + OVERLOAD_MS, this.#longWaitAtMs + MAX_OVERLOAD_MS);
-  }
-
-  /** The writes of one sender share a signal, and count once. */
-  noteAbandoned({ signal, sinceMs }: WaitingWrite, nowMs: number): void {
-    if (signal === undefined || nowMs - sinceMs < MIN_TIMEOUT_MS) return;
-    const others = this.#abandoned.filter((each) => each.signal !== signal && nowMs - each.atMs < OVERLOAD_MS);
-    this.#abandoned = [...others, { signal, atMs: nowMs }].slice(-ABANDONING_SENDERS);
-    if (this.#abandoned.length === ABANDONING_SENDERS) this.noteLongWait(nowMs);
-  }
-
-  /**
-   * Returns the oldest write that can start. An overloaded queue that cannot reject returns the newest, because the
-   * sender of the oldest would time out before its response.
-   */
-  next(nowMs: number): WaitingWrite | undefined {
-    const canStart = ({ start }: WaitingWrite): boolean => start !== undefined;
-    if (!this.mayReject && this.isOverloaded(nowMs)) return Array.from(this.waiting).findLast(canStart);
-    return this.waiting.values().find(canStart);
-  }
-}
-
 /**
  * Admission control for the writes of all protocols. It starts only as much work as the node completes in about a second.
  * Other writes wait unparsed, where rejecting or dropping them wastes little. A listener calls `run` with bytes that it
- * has already received, so a slow sender holds no capacity.
+ * has already received, so a slow sender holds no capacity. Each queue is overloaded or not by itself, so a flood of one
+ * user gets no other user rejected.
  */
 export class WriteGate {
   readonly #options: WriteGateOptions;
-  readonly #queues = new Map<WriteProtocol, Queue>();
+  readonly #queues: WriteQueues;
   /** The writes that count against the limit, with their start times, oldest first. */
   readonly #running = new Map<Write, number>();
   #runningBytes = 0;
+  /** The number of queues that have a write in `#running`. */
+  #busyQueues = 0;
   /** Unlike `#running`, this includes the writes that are stuck. */
   #unfinished = 0;
   /** A moving average of the size of admitted writes. */
@@ -234,8 +112,6 @@ export class WriteGate {
   /** The bytes of completed writes as of `#completedAtMs`. They decay with the time constant `TARGET_MS`. */
   #completedBytes = 0;
   #completedAtMs: number;
-  /** The `servedBytes` of the queue that was served last. An idle queue earns no credit beyond that. */
-  #servedBytes = 0;
   #turnBytes = 0;
   #isScheduled = false;
   #hasAccepted = false;
@@ -247,6 +123,7 @@ export class WriteGate {
 
   constructor(options: WriteGateOptions) {
     this.#options = options;
+    this.#queues = new WriteQueues(options.clock);
     this.#completedAtMs = options.clock.monotonicMs();
   }
 
@@ -279,19 +156,19 @@ export class WriteGate {
   }
 
   /** Throws OVERLOADED if a new write would wait too long. Call it before reading a body. */
-  check(protocol: WriteProtocol): void {
+  check(sender: WriteSender): void {
     this.#connectionsSinceWrite = 0;
-    const queue = this.#queueOf(protocol);
+    const queue = this.#queues.queueOf(sender);
     if (this.#isTooLong(queue, queue.waitingBytes)) throw this.#reject(queue);
   }
 
   /** Calls `check`, and reads a whole body. If there is no memory for the body, that counts as a rejection too. */
-  async receive<T>(protocol: WriteProtocol, read: () => Promise<T>): Promise<T> {
-    this.check(protocol);
+  async receive<T>(sender: WriteSender, read: () => Promise<T>): Promise<T> {
+    this.check(sender);
     try {
       return await read();
     } catch (error) {
-      if (hasCode(error, "OVERLOADED")) this.#options.onShed(protocol, "rejected", true);
+      if (hasCode(error, "OVERLOADED")) this.#options.onShed(sender.protocol, "rejected", true);
       throw error;
     }
   }
@@ -307,7 +184,7 @@ export class WriteGate {
     progress: WriteProgress = NEW_REQUEST,
   ): Promise<T> {
     const { waitedMs, isContinued } = progress;
-    const queue = this.#queueOf(sender.protocol);
+    const queue = this.#queues.queueOf(sender);
     const write: Write = { queue, bytes: sizeBytes + REQUEST_BYTES };
     this.#connectionsSinceWrite = 0;
     if (this.#waiting === 0 && this.#hasRoom(queue)) return this.#execute(write, act);
@@ -335,7 +212,7 @@ export class WriteGate {
   async waitFor(sender: WriteSender, bytes: number, memory: Promise<void>, progress: WriteProgress): Promise<void> {
     const { waitedMs, isContinued } = progress;
     const { promise, reject } = deferred<never>();
-    const queue = this.#queueOf(sender.protocol);
+    const queue = this.#queues.queueOf(sender);
     const signal = sender.abandoned?.(queue.isOverloaded(this.#nowMs));
     const write = {
       queue,
@@ -358,7 +235,7 @@ export class WriteGate {
   close(): void {
     this.#isClosed = true;
     this.#sweep?.cancel();
-    for (const { waiting } of this.#queues.values()) for (const write of waiting) this.#fail(write, stopping());
+    for (const { waiting } of this.#queues.all()) for (const write of waiting) this.#fail(write, stopping());
   }
 
   get #nowMs(): number {
@@ -369,37 +246,35 @@ export class WriteGate {
     return this.#busyShare < MIN_BUSY_SHARE;
   }
 
-  #queueOf(protocol: WriteProtocol): Queue {
-    let queue = this.#queues.get(protocol);
-    if (queue === undefined) {
-      queue = new Queue(protocol);
-      this.#queues.set(protocol, queue);
-    }
-    return queue;
-  }
-
   #recentBytes(nowMs: number): number {
     return this.#completedBytes * Math.exp((this.#completedAtMs - nowMs) / TARGET_MS);
   }
 
-  #isBelowLimit(queue: Queue, writes: number, bytes: number): boolean {
-    const nowMs = this.#nowMs;
-    const isFew = queue.isOverloaded(nowMs) ? writes < MIN_WRITES_OVERLOADED : writes < MIN_WRITES || bytes < MIN_BYTES;
-    return isFew || bytes < this.#recentBytes(nowMs);
+  #isBelowLimit(isOverloaded: boolean, writes: number, bytes: number): boolean {
+    const isFew = isOverloaded ? writes < MIN_WRITES_OVERLOADED : writes < MIN_WRITES || bytes < MIN_BYTES;
+    return isFew || bytes < this.#recentBytes(this.#nowMs);
   }
 
   #hasRoom(queue: Queue): boolean {
     if (this.#turnBytes >= TURN_BYTES) return false;
-    if (queue.running === 0 || this.#isBelowLimit(queue, this.#running.size, this.#runningBytes)) return true;
+    return this.#mayExceedLimit(queue) || this.#hasCapacity(queue.isOverloaded(this.#nowMs));
+  }
+
+  #mayExceedLimit(queue: Queue): boolean {
+    return queue.running === 0 && this.#busyQueues < MAX_BUSY_QUEUES;
+  }
+
+  #hasCapacity(isOverloaded: boolean): boolean {
+    if (this.#isBelowLimit(isOverloaded, this.#running.size, this.#runningBytes)) return true;
     // The gate does not know which writes are stalled, so it estimates the size of the others.
     const active = this.#unfinished - this.#options.stalledWrites();
-    return active < this.#running.size && this.#isBelowLimit(queue, active, active * this.#meanBytes);
+    return active < this.#running.size && this.#isBelowLimit(isOverloaded, active, active * this.#meanBytes);
   }
 
   /** The expected wait is only an estimate, so it rejects a write only after real waits have been too long. */
   #isTooLong(queue: Queue, bytesAhead: number): boolean {
     if (!queue.mayReject || !queue.isOverloaded(this.#nowMs)) return false;
-    return !this.#isBelowLimit(queue, queue.waiting.size, bytesAhead);
+    return !this.#isBelowLimit(true, queue.waiting.size, bytesAhead);
   }
 
   async #execute<T>(write: Write, act: () => Promise<T>, waited?: WaitingWrite): Promise<T> {
@@ -408,7 +283,8 @@ export class WriteGate {
     this.#runningBytes += bytes;
     this.#unfinished++;
     this.#meanBytes += SAMPLE_WEIGHT * (bytes - this.#meanBytes);
-    queue.running++;
+    if (queue.running++ === 0) this.#busyQueues++;
+    queue.backlog.running++;
     this.#turnBytes += bytes;
     if (this.#turnBytes >= TURN_BYTES) this.#schedule();
     try {
@@ -428,7 +304,8 @@ export class WriteGate {
   #release(write: Write): void {
     if (!this.#running.delete(write)) return;
     this.#runningBytes -= write.bytes;
-    write.queue.running--;
+    if (--write.queue.running === 0) this.#busyQueues--;
+    write.queue.backlog.running--;
   }
 
   #enqueue(write: WaitingWrite): void {
@@ -436,7 +313,7 @@ export class WriteGate {
       write.reject(stopping());
       return;
     }
-    write.queue.add(write, this.#nowMs);
+    this.#queues.add(write, this.#nowMs);
     this.#waiting++;
     if (write.start === undefined) this.#waitingForMemory++;
     this.#scheduleSweep();
@@ -444,7 +321,7 @@ export class WriteGate {
   }
 
   #dequeue(write: WaitingWrite): void {
-    if (!write.queue.remove(write, this.#nowMs)) return;
+    if (!this.#queues.remove(write, this.#nowMs)) return;
     this.#waiting--;
     if (write.start === undefined) this.#waitingForMemory--;
   }
@@ -477,19 +354,22 @@ export class WriteGate {
         continue;
       }
       this.#dequeue(write);
-      this.#servedBytes = Math.max(this.#servedBytes, write.queue.servedBytes);
-      write.queue.servedBytes = this.#servedBytes + write.bytes;
+      this.#queues.noteServed(write);
       write.start?.();
     }
   }
 
   #next(): WaitingWrite | undefined {
-    let next: WaitingWrite | undefined;
-    for (const queue of this.#queues.values()) {
-      if (queue.waiting.size === 0 || !this.#hasRoom(queue)) continue;
-      if (next === undefined || queue.servedBytes < next.queue.servedBytes) next = queue.next(this.#nowMs) ?? next;
-    }
-    return next;
+    if (this.#turnBytes >= TURN_BYTES || this.#waiting === 0) return undefined;
+    // Thousands of queues may be asked, so the capacity is judged only once.
+    const nowMs = this.#nowMs;
+    const hasCapacity = this.#hasCapacity(false);
+    if (!hasCapacity && this.#busyQueues >= MAX_BUSY_QUEUES) return undefined;
+    const hasCapacityForAll = this.#hasCapacity(true);
+    return this.#queues.next(
+      nowMs,
+      (queue) => hasCapacityForAll || this.#mayExceedLimit(queue) || (hasCapacity && !queue.isOverloaded(nowMs)),
+    );
   }
 
   #scheduleSweep(): void {
@@ -499,7 +379,8 @@ export class WriteGate {
       for (const [write, sinceMs] of this.#running) if (nowMs - sinceMs >= STUCK_MS) this.#release(write);
       const isBusy = this.#running.size > 0 || this.#waiting > this.#waitingForMemory;
       this.#busyShare += SAMPLE_WEIGHT * (Number(isBusy) - this.#busyShare);
-      for (const queue of this.#queues.values()) this.#expire(queue, nowMs);
+      const crowded = this.#queues.crowded(FEW_SENDERS);
+      for (const queue of this.#queues.all()) this.#expire(queue, crowded.has(queue), nowMs);
       if (this.#waiting === 0) return;
       this.#scheduleSweep();
       this.#schedule();
@@ -507,9 +388,9 @@ export class WriteGate {
   }
 
   /** Removes the writes that were abandoned or have waited too long. */
-  #expire(queue: Queue, nowMs: number): void {
+  #expire(queue: Queue, hasManySenders: boolean, nowMs: number): void {
     if (this.#isIdle) queue.endOverload();
-    const isStrict = queue.mayReject && (queue.isOverloaded(nowMs) || queue.hasManySenders);
+    const isStrict = queue.mayReject && (queue.isOverloaded(nowMs) || hasManySenders);
     for (const write of queue.waiting) {
       const maxWaitMs = isStrict && !write.isContinued ? SHORT_WAIT_MS : queue.policy.maxWaitMs;
       if (write.signal?.aborted === true) this.#drop(write);
@@ -536,7 +417,7 @@ export class WriteGate {
     const retryAfterMs = MIN_RETRY_AFTER_MS + randomBelow(random, 2 * (meanMs - MIN_RETRY_AFTER_MS));
     return new RingtideError(
       "OVERLOADED",
-      `this node receives writes faster than it can commit them, and ${this.#waiting} are waiting: retry later`,
+      `this node receives writes faster than it can commit them, and ${this.#waiting} are waiting, ${queue.user.waiting} of them from this user: retry later`,
       { details: { retryAfterMs, isShed: true } },
     );
   }

@@ -8,7 +8,7 @@ it("the audit log names the port of a login by its key, as in all other events",
   const unused = () => expect.unreachable();
   const coordinator = { writeMeta: unused, catchUpMetaForWrite: unused, writeDeadline: unused };
   const guard = new Guard({
-    cluster: { metaState: { access: new Access() }, coordinator },
+    cluster: { metaState: { access: new Access() }, time: { nowMs: 0 }, coordinator },
     audit: (event) => events.push(event),
     perUser: { sessions: 0, statements: 0, bytes: 0 },
   });

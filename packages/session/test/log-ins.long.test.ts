@@ -14,6 +14,7 @@ const PLAIN: Passwords = {
   isOutdated: () => false,
   verify: async (password, credential) => credential === `<${password}>`,
   markOf: (...texts) => JSON.stringify(texts),
+  hashOfToken: (token) => [...token].reverse().join(""),
 };
 
 const NEVER_AWAY = { pending: () => undefined, hearsMajority: true };
@@ -26,6 +27,7 @@ function clusterWith(
   return {
     metaFreshness: NEVER_AWAY,
     metaState: { access },
+    time: { nowMs: 0 },
     coordinator: { catchUpMetaForWrite, writeMeta: () => expect.unreachable() },
   };
 }
@@ -213,7 +215,7 @@ it("a login upgrades an old credential to the stronger form, and nobody has to l
       return { index: 1, affected: 1 };
     },
   };
-  const cluster = { metaState: { access }, coordinator, metaFreshness: NEVER_AWAY };
+  const cluster = { metaState: { access }, time: { nowMs: 0 }, coordinator, metaFreshness: NEVER_AWAY };
   const audit = () => undefined;
   const logIns = new LogIns({ cluster, clock: systemClock, passwords: scryptPasswords, audit, ownerKey: undefined });
   const as = (password: string) => logIns.logIn({ user: "ann", password, from: "10.0.0.1:5000", endpoint: "client" });
@@ -230,4 +232,22 @@ it("a login upgrades an old credential to the stronger form, and nobody has to l
   access.execute(commands[0] as AccessCommand);
   await expect(as("secret")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   expect(rights.isCurrent(late)).toBe(false);
+});
+
+it("refuses a password that is replaced while it is checked, since that login could create tokens", async () => {
+  const access = new Access();
+  access.execute({ kind: "createUser", user: "ann", credential: "<old>" });
+  const verify: Passwords["verify"] = (password, credential) => {
+    access.execute({ kind: "setCredential", user: "ann", credential: "<new>" });
+    return PLAIN.verify(password, credential);
+  };
+  const subject = new LogIns({
+    cluster: clusterWith(access),
+    clock: systemClock,
+    passwords: { ...PLAIN, verify },
+    audit: () => undefined,
+    ownerKey: undefined,
+  });
+  const login = subject.logIn({ user: "ann", password: "old", from: "10.0.0.1:5000", endpoint: "client" });
+  await expect(login).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
 });

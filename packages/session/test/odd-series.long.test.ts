@@ -158,9 +158,12 @@ describe.each([
   });
 
   it("writes its existing targets at max_series", async () => {
-    const at = await running({ nodes: 1, flags: { max_series: "16" } });
+    const at = await running({ nodes: 1, flags: { max_series: "200" } });
     await at.sql(create(select.replace("(v)", "(*)").replace("(v)", "(::)")));
     await at.send({ "host:a.v": 1 });
+    // Only the tenant of the targets reaches the limit.
+    const numbers = Array.from({ length: 199 }, (_, i) => i);
+    await at.sql(`INSERT INTO root.results/full.d(time, ${numbers.map((i) => `s${i}`)}) VALUES (1, ${numbers})`);
     await at.send({ "host:a.v": 2, "host:a.w": 2, "host:b.v": 2 });
     expect(await at.written()).toEqual(["m.host:a.v 2"]);
     expect(await at.doctor()).toEqual(skips("2 target series: SERIES_LIMIT"));

@@ -12,7 +12,7 @@ function rightsIn(...paths: readonly string[]) {
   access.execute({ kind: "grantPrivileges", ...granted });
   const coordinator = { writeMeta: () => expect.unreachable(), catchUpMetaForWrite: () => expect.unreachable() };
   const rights = new Rights({
-    cluster: { metaState: { access }, coordinator },
+    cluster: { metaState: { access }, time: { nowMs: 0 }, coordinator },
     audit: () => undefined,
   });
   const needs = (sql: string) => needsOf(parse(sql, { precision: "ms", zone: "UTC" }), "ann");

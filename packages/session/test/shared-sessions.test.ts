@@ -81,3 +81,12 @@ it("does not let a large write wait for small ones to end", async () => {
   held.resolve();
   await small;
 });
+
+it("does not let a user's write wait for the memory that another user holds", async () => {
+  const { shared } = start();
+  const held = deferred<void>();
+  const large = shared.write(ANN, { bytes: 2 ** 30 }, () => held.promise);
+  expect(await shared.write({ ...ANN, name: "bob" }, { bytes: 1 }, async () => "written")).toBe("written");
+  held.resolve();
+  await large;
+});

@@ -35,15 +35,30 @@ class Site {
     });
   }
 
+  /** Keeps writes of a user waiting, and counts those that complete. */
+  backlog(user: string, protocol: WriteProtocol, writeMs = WRITE_MS): { workedMs: number } {
+    const done = { workedMs: 0 };
+    const send = async (): Promise<void> => {
+      while ((await this.write(protocol, 60_000, writeMs, user)) === undefined) done.workedMs += writeMs;
+    };
+    for (let sender = 0; sender < 2000 / writeMs; sender++) void send();
+    return done;
+  }
+
   async run(forMs: number): Promise<void> {
     await this.#world.scheduler.run(this.#world.nowMs + forMs);
   }
 
-  async write(protocol: WriteProtocol, timeoutMs = 60_000, writeMs = WRITE_MS): Promise<RingtideError | undefined> {
+  async write(
+    protocol: WriteProtocol,
+    timeoutMs = 60_000,
+    writeMs = WRITE_MS,
+    user = "ann",
+  ): Promise<RingtideError | undefined> {
     const timeout = new AbortController();
     const timer = this.clock.setTimer(timeoutMs, () => timeout.abort());
     try {
-      await this.gate.run({ protocol, abandoned: () => timeout.signal }, (MIB * writeMs) / WRITE_MS, () => {
+      await this.gate.run({ user, protocol, abandoned: () => timeout.signal }, (MIB * writeMs) / WRITE_MS, () => {
         this.executed++;
         return this.resource.run(() => sleep(this.clock, writeMs));
       });
@@ -58,7 +73,7 @@ class Site {
 
   /** Starts a write that waits for a leader or for the commit delay. */
   stall(bytes: number, forMs: number): Promise<void> {
-    return this.gate.run({ protocol: "line" }, bytes, async () => {
+    return this.gate.run({ user: "ann", protocol: "line" }, bytes, async () => {
       this.stalledWrites++;
       await sleep(this.clock, forMs);
       this.stalledWrites--;
@@ -66,9 +81,16 @@ class Site {
   }
 
   /** Starts writes at a multiple of the capacity. */
-  async offer(protocol: WriteProtocol, factor: number, seconds: number, timeoutMs: number): Promise<void> {
+  async offer(
+    protocol: WriteProtocol,
+    factor: number,
+    seconds: number,
+    timeoutMs: number,
+    userOf = (): string => "ann",
+  ): Promise<void> {
     for (let step = 0; step < 5 * seconds; step++) {
-      for (let i = 0; i < (factor * WRITES_PER_SECOND) / 5; i++) void this.write(protocol, timeoutMs);
+      for (let i = 0; i < (factor * WRITES_PER_SECOND) / 5; i++)
+        void this.write(protocol, timeoutMs, WRITE_MS, userOf());
       await this.run(200);
     }
   }
@@ -99,7 +121,7 @@ it.each([
 it("rejects at once while it is overloaded, and spreads the retries", async () => {
   const site = new Site();
   await site.offer("line", 10, 4, 5000);
-  expect(() => site.gate.check("line")).toThrow("faster than it can commit");
+  expect(() => site.gate.check({ user: "ann", protocol: "line" })).toThrow("faster than it can commit");
   const errors = await Promise.all(Array.from({ length: 50 }, () => site.write("line")));
   const seconds = errors.map((error) => Math.round(Number(error?.details["retryAfterMs"]) / 1000));
   expect(new Set(seconds).size).toBeGreaterThan(10);
@@ -112,7 +134,8 @@ it("recovers from overload although some devices never wait for a response", asy
   const abandoned = (isOverloaded: boolean): AbortSignal =>
     isOverloaded ? AbortSignal.abort() : new AbortController().signal;
   const failuresOfRound = async (): Promise<number> => {
-    const write = (): Promise<void> => site.gate.run({ protocol: "line", abandoned }, 100, () => sleep(site.clock, 10));
+    const write = (): Promise<void> =>
+      site.gate.run({ user: "ann", protocol: "line", abandoned }, 100, () => sleep(site.clock, 10));
     const results = Promise.allSettled(Array.from({ length: 200 }, write));
     await site.run(1000);
     return (await results).filter(({ status }) => status === "rejected").length;
@@ -143,7 +166,8 @@ it.each([
 ])("admits writes beside stuck ones %s", async (_, isStalled, withinMs) => {
   const site = new Site();
   site.stalledWrites = isStalled ? 6 : 0;
-  for (let i = 0; i < 6; i++) void site.gate.run({ protocol: "line" }, MIB, () => sleep(site.clock, 30_000));
+  for (let i = 0; i < 6; i++)
+    void site.gate.run({ user: "ann", protocol: "line" }, MIB, () => sleep(site.clock, 30_000));
   void site.write("line");
   await site.run(withinMs);
   expect(site.acknowledged).toBe(1);
@@ -186,7 +210,8 @@ it("does not take one sender that gives up for overload", async () => {
 it("does not take waits for memory on an idle node for overload", async () => {
   const site = new Site();
   const progress = { waitedMs: 0, isContinued: false };
-  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 8000), progress);
+  const wait = (): Promise<void> =>
+    site.gate.waitFor({ user: "ann", protocol: "line" }, MIB, sleep(site.clock, 8000), progress);
   void Promise.allSettled(Array.from({ length: 100 }, wait));
   await site.offer("line", 0.25, 9, 5000);
   expect(site.shed.rejected).toBe(0);
@@ -204,7 +229,8 @@ it("applies its time limit to requests that wait for memory", async () => {
   const site = new Site();
   void site.write("line", 60_000, 3000);
   const progress = { waitedMs: 2000, isContinued: false };
-  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
+  const wait = (): Promise<void> =>
+    site.gate.waitFor({ user: "ann", protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
   const waits = Promise.allSettled(Array.from({ length: 100 }, wait));
   await site.run(3000);
   expect(await waits).toMatchObject(Array(100).fill({ reason: { code: "OVERLOADED" } }));
@@ -214,10 +240,11 @@ it("does not reject a received write because others wait for memory", async () =
   const site = new Site();
   await site.offer("line", 10, 6, 5000);
   const progress = { waitedMs: 0, isContinued: false };
-  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
+  const wait = (): Promise<void> =>
+    site.gate.waitFor({ user: "ann", protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
   void Promise.allSettled(Array.from({ length: 100 }, wait));
   await site.run(1000);
-  expect(() => site.gate.check("line")).toThrow("faster than it can commit");
+  expect(() => site.gate.check({ user: "ann", protocol: "line" })).toThrow("faster than it can commit");
   const write = site.write("line");
   await site.run(2000);
   expect(await write).toBeUndefined();
@@ -227,7 +254,81 @@ it("queues only inserts, and fails them when the node stops", async () => {
   const site = new Site();
   void site.write("sql");
   const statements = ["SELECT insert FROM root.a", `/* ${"a".repeat(5000)} */ -- b\n Insert INTO root.a(s) VALUES (1)`];
-  const results = statements.map((sql) => site.gate.runSql({ protocol: "sql" }, [sql], async () => "done"));
+  const results = statements.map((sql) =>
+    site.gate.runSql({ user: "ann", protocol: "sql" }, [sql], async () => "done"),
+  );
   site.gate.close();
   expect(await Promise.allSettled(results)).toMatchObject([{ value: "done" }, { reason: { code: "SHUTTING_DOWN" } }]);
+});
+
+it.each(["line", "sql", "rest", "client", "iotdb", "mqtt", "sync"] as const)(
+  "acknowledges every write of a small writer beside another user's flood by %s",
+  async (protocol) => {
+    const site = new Site();
+    const small: Promise<unknown>[] = [];
+    const write = async (): Promise<unknown> => {
+      const sinceMs = site.clock.monotonicMs();
+      site.gate.check({ user: "bob", protocol });
+      return (await site.write(protocol, 5000, 1, "bob")) ?? site.clock.monotonicMs() - sinceMs < 2000;
+    };
+    for (let second = 0; second < 10; second++) {
+      for (let i = 0; i < 20; i++) small.push(write().catch(asRingtideError));
+      await site.offer(protocol, 10, 1, 5000);
+    }
+    await site.run(6000);
+    expect(site.signsOfOverload).toBeGreaterThan(0);
+    expect(await Promise.all(small)).toEqual(Array(200).fill(true));
+  },
+);
+
+it("gives users equal shares, whatever their protocols and the sizes of their writes", async () => {
+  const site = new Site();
+  const ann = (["iotdb", "mqtt", "sync"] as const).map((protocol) => site.backlog("ann", protocol));
+  const bob = site.backlog("bob", "iotdb", 20);
+  await site.run(20_000);
+  expect(bob.workedMs / 20_000).toBeCloseTo(1 / 2, 1);
+  for (const { workedMs } of ann) expect(workedMs / 20_000).toBeCloseTo(1 / 6, 1);
+});
+
+it("gives a user no credit for the time in which it was idle", async () => {
+  const site = new Site();
+  const ann = site.backlog("ann", "iotdb");
+  void site.write("iotdb", 60_000, WRITE_MS, "bob");
+  await site.run(20_000);
+  ann.workedMs = 0;
+  const bob = site.backlog("bob", "iotdb");
+  await site.run(10_000);
+  expect(bob.workedMs).toBeGreaterThan(4000);
+  expect(ann.workedMs).toBeGreaterThan(4500);
+});
+
+it("lets the workers of a bulk loader wait beside the many senders of another user", async () => {
+  const site = new Site();
+  const loader = Array.from({ length: 32 }, () => site.write("line", 60_000, 200, "bob"));
+  await site.offer("line", 10, 20, 5000);
+  expect(await Promise.all(loader)).toEqual(Array(32).fill(undefined));
+});
+
+it.each([
+  ["line", 20],
+  ["line", 500],
+  ["iotdb", 20],
+  ["iotdb", 500],
+  ["iotdb", 4000],
+] as const)("keeps its rate for %s if the overload comes from %d users", async (protocol, users) => {
+  const site = new Site();
+  let writes = 0;
+  await site.offer(protocol, 10, 20, 5000, () => `device${writes++ % users}`);
+  expect(site.acknowledged).toBeGreaterThan(0.8 * 20 * WRITES_PER_SECOND);
+});
+
+it("keeps serving another protocol while a fleet with a user per device overloads the node", async () => {
+  const site = new Site();
+  const device = async (user: string): Promise<void> => {
+    while ((await site.write("mqtt", 60_000, 5, user)) === undefined);
+  };
+  for (let i = 0; i < 1000; i++) void device(`device${i}`);
+  const bob = site.backlog("bob", "iotdb");
+  await site.run(10_000);
+  expect(bob.workedMs).toBeGreaterThan(5 * WRITE_MS);
 });

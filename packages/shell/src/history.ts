@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { printable } from "@ringtide/common";
+import { printable, withoutTokens } from "@ringtide/common";
 import { oneLine } from "@ringtide/sql";
 
 const ENTRIES_MAX = 1000;
@@ -39,7 +39,7 @@ export class History {
   add(statement: string): void {
     if (statement.length > STATEMENT_LENGTH_MAX) return;
     const entry = statement.startsWith("\\") ? statement : `${oneLine(statement)};`;
-    if (HAS_PASSWORD.test(entry) || !isShowable(entry)) return;
+    if (HAS_PASSWORD.test(entry) || withoutTokens(entry) !== entry || !isShowable(entry)) return;
     const earlier = this.#entries.indexOf(entry);
     if (earlier >= 0) this.#entries.splice(earlier, 1);
     this.#entries.unshift(entry);

@@ -43,6 +43,12 @@ describe("the shell's history", () => {
     expect(history.shown).toEqual(["LIST USER;"]);
   });
 
+  it("leaves out statements with a token", () => {
+    const history = historyAt(`${directory}/history`);
+    for (const sql of [`DROP TOKEN rt_${"5a".repeat(32)}`, "DROP TOKEN rt_line1"]) history.add(sql);
+    expect(history.shown).toEqual(["DROP TOKEN rt_line1;"]);
+  });
+
   it("reports once that it cannot be saved, and continues", () => {
     const path = `${directory}/history`;
     mkdirSync(path);

@@ -1,4 +1,4 @@
-import { editDistance } from "@ringtide/common";
+import { editDistance, withoutTokens } from "@ringtide/common";
 import { isQuoted, type Piece, piecesOf } from "./grammar/pieces.ts";
 import { Fault } from "./grammar/tokens.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
@@ -13,20 +13,21 @@ const HIDDEN = `'${MASK}'`;
 
 /** Matches the first keywords of statements that never contain a password. */
 const WITHOUT_PASSWORD =
-  /^(?:SELECT|(?:EXPLAIN|EXPLAIN ANALYZE|TRACING) SELECT|INSERT|(?:EXPLAIN )?(?:DELETE|DROP)|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|(?:CREATE|CREATE OR REPLACE|TEST|PAUSE|RESUME) ALERT|ALTER (?:STORAGE|DATABASE|RETENTION)|(?:CREATE|SET) (?:STORAGE|DATABASE|RETENTION|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
+  /^(?:SELECT|(?:EXPLAIN|EXPLAIN ANALYZE|TRACING) SELECT|INSERT|(?:EXPLAIN )?(?:DELETE|DROP)|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|REASSIGN|LIST|(?:CREATE|CREATE OR REPLACE|TEST|PAUSE|RESUME) ALERT|ALTER (?:STORAGE|DATABASE|RETENTION)|(?:CREATE|SET) (?:STORAGE|DATABASE|RETENTION|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TOKEN|TTL)) /;
 
 /**
- * Replaces the password, and everything after it, with `'***'`, for logs and query lists. Statements without a password
- * are unchanged. In text that does not parse, anything that may be a password is masked. Never throws.
+ * Replaces the password, and everything after it, with `'***'`, for logs and query lists. Tokens are masked too. Other
+ * statements are unchanged. In text that does not parse, anything that may be a password is masked. Never throws.
  */
 export function withoutPasswords(sql: string, syntax: Syntax = OWN_SYNTAX): string {
   const password = findPassword(sql, syntax.escapesQuotes);
-  return password === undefined ? sql : sql.slice(0, password.offset) + HIDDEN;
+  return withoutTokens(password === undefined ? sql : sql.slice(0, password.offset) + HIDDEN);
 }
 
 /** Masks passwords in a statement and its fault, so that an error can show both. */
-export function withoutPasswordsIn(text: string, fault: Fault, { escapesQuotes }: Syntax): [string, Fault] {
-  const password = findPassword(text, escapesQuotes);
+export function withoutPasswordsIn(sql: string, fault: Fault, { escapesQuotes }: Syntax): [string, Fault] {
+  const password = findPassword(sql, escapesQuotes);
+  const text = withoutTokens(sql);
   if (password === undefined) return [text, fault];
   const shown = text.slice(0, password.offset) + HIDDEN;
   const { offset, length } = fault.place;

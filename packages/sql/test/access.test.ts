@@ -17,6 +17,8 @@ describe("statements about users, roles and privileges", () => {
     ['create user "jo" "it\'s ""ok"""', { kind: "createUser", user: "jo", password: 'it\'s "ok"' }],
     ["ALTER USER root SET PASSWORD 'secret';", { kind: "setPassword", user: "root", password: "secret" }],
     ["DROP USER jo", { kind: "dropUser", user: "jo" }],
+    ["REASSIGN OWNED BY jo TO root", { kind: "reassignOwned", from: "jo", to: "root" }],
+    ["reassign owned by owned to reassign;", { kind: "reassignOwned", from: "owned", to: "reassign" }],
     ["CREATE ROLE reader", { kind: "createRole", role: "reader" }],
     ["DROP ROLE reader", { kind: "dropRole", role: "reader" }],
     ["GRANT reader TO jo", { kind: "grantRole", role: "reader", user: "jo" }],
@@ -152,5 +154,43 @@ describe("what is refused", () => {
     const error = errorOf(() => read(sql));
     expect([error.code, `${error.details["line"]}:${error.details["column"]}`]).toEqual([code, place]);
     expect(error.message).toContain(part);
+  });
+});
+
+describe("tokens", () => {
+  const read = (sql: string) => parse(sql, { precision: "ms", zone: "UTC" });
+  const TOKEN = `rt_${"5a".repeat(32)}`;
+
+  it.each([
+    ["CREATE TOKEN t FOR USER app EXPIRES 365d", { kind: "createToken", user: "app", lifetimeMs: 31_536_000_000 }],
+    ["create token t expires 1y", { kind: "createToken", name: "t", user: undefined, lifetimeMs: 31_536_000_000 }],
+    ["CREATE TOKEN never FOR USER expires EXPIRES NEVER", { name: "never", user: "expires", lifetimeMs: undefined }],
+    ["DROP TOKEN token FOR USER root", { kind: "dropToken", name: "token", user: "root" }],
+    ["DROP TOKEN 'line 1'", { kind: "dropToken", name: "line 1", user: undefined }],
+    ["SHOW TOKENS", { kind: "showTokens", user: undefined }],
+    ["SHOW TOKENS FOR USER tokens", { kind: "showTokens", user: "tokens" }],
+  ])("parses %s", (sql, statement) => {
+    expect(read(sql)).toMatchObject(statement);
+  });
+
+  it.each([
+    ["CREATE TOKEN t", /EXPIRES/],
+    ["CREATE TOKEN t EXPIRES 0s", /1s to 100y/],
+    ["CREATE TOKEN t EXPIRES 101y", /1s to 100y/],
+    ["CREATE TOKEN t EXPIRES 3mo", /in days/],
+    ["CREATE TOKEN '' EXPIRES NEVER", /invalid token name/],
+  ])("refuses %s", (sql, message) => {
+    expect(() => read(sql)).toThrow(message);
+  });
+
+  it.each([
+    `DROP TOKEN ${TOKEN}`,
+    `DROP TOKEN '${TOKEN}' FOR USER app`,
+    `SHOW TOKENS FOR USER ${TOKEN}`,
+    `CREATE TOKEN ${TOKEN} EXPIRES NEVER`,
+    `SELECT s FROM root.a ${TOKEN}`,
+    TOKEN,
+  ])("does not repeat a pasted token in the error for %s", (sql) => {
+    expect(() => read(sql)).toThrow(/^(?!.*5a5a).*rt_\*/s);
   });
 });

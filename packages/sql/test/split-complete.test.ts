@@ -72,6 +72,7 @@ describe("complete", () => {
           "MERGE",
           "PAUSE",
           "PURGE",
+          "REASSIGN",
           "RESUME",
           "REVOKE",
           "SELECT",

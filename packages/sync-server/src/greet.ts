@@ -39,7 +39,9 @@ export async function greet(
     policyNotes = await copyDefaultPolicies(greeting, principal, node);
     node.sessions.noteLogIn(principal);
   }
-  const others = await node.otherAddresses();
+  const others = Array.from(await node.otherAddresses()).filter(([, { host }]) =>
+    node.sessions.otherMachines.mayRedirect(principal, host),
+  );
   return {
     protocol,
     clusterUuid: record.clusterUuid,
@@ -50,7 +52,7 @@ export async function greet(
     // Sync clients of 0.6.0 read this.
     takesDefaultPolicies: true,
     policyNotes: [...policyNotes],
-    nodes: Array.from(others, ([nodeId, address]) => ({ nodeId, address: addressText(address) })),
+    nodes: others.map(([nodeId, address]) => ({ nodeId, address: addressText(address) })),
   };
 }
 

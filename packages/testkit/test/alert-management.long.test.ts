@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import { refusal } from "../../../test/support/backing-up.ts";
 import { clientAddress, EPOCH_MS } from "../src/index.ts";
 import { alerting, type Message } from "./support/alerting.ts";
+import { dropAsReleased, HELD } from "./support/orphans.ts";
 
 const HOT = "CREATE OR REPLACE ALERT hot ON root.p.* WHEN last_value(t) > 90 OVER 4s EVERY 2s";
 const OPS = `${HOT} NOTIFY ops`;
@@ -184,7 +185,7 @@ describe("CREATE OR REPLACE ALERT", () => {
   });
 
   it("needs the right to manage the rule, and makes the user its owner", async () => {
-    const at = await alerting();
+    const at = await alerting(HELD);
     const anna = await createUser(at, "anna", "root.p");
     const ben = await createUser(at, "ben", "root.p");
     await at.execute(OPS, anna);
@@ -194,7 +195,7 @@ describe("CREATE OR REPLACE ALERT", () => {
       await at.execute(sql, anna);
     }
     expect(await refusal(at.execute(OPS.replace("root.p", "root.q"), anna))).toMatch(/^NO_PERMISSION/);
-    await at.sql("DROP USER anna");
+    await dropAsReleased(at, "anna");
     await at.cluster.run(12_000);
     expect((await at.execute(OPS)).notes).toContain("belongs to root instead of anna");
     await at.cluster.run(3000);

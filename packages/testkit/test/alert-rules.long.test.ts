@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { refusal } from "../../../test/support/backing-up.ts";
 import { EPOCH_MS } from "../src/index.ts";
 import { alerting, type Message } from "./support/alerting.ts";
+import { dropAsReleased, HELD } from "./support/orphans.ts";
 
 const hot = (name = "hot", receiver = "ops") =>
   `CREATE ALERT ${name} ON root.p.* WHEN last_value(t) > 90 OVER 4s EVERY 2s NOTIFY ${receiver}`;
@@ -215,7 +216,7 @@ describe("an alert rule", () => {
   });
 
   it("reports that its creator has lost a privilege or was dropped, and hides values from others", async () => {
-    const at = await alerting();
+    const at = await alerting(HELD);
     const read = "USER anna PRIVILEGES 'READ_TIMESERIES' ON root.p";
     const anna = { user: "anna", password: "secret" };
     await at.sql(
@@ -233,7 +234,8 @@ describe("an alert rule", () => {
     });
     await at.sql(`GRANT ${read}`);
     await at.cluster.run(12_000);
-    await at.sql("DROP USER anna", "CREATE USER anna 'secret'", `GRANT ${read}`);
+    await dropAsReleased(at, "anna");
+    await at.sql("CREATE USER anna 'secret'", `GRANT ${read}`);
     await at.cluster.run(12_000);
     expect(at.received()).toEqual([
       "firing hot",

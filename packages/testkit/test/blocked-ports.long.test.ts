@@ -17,7 +17,7 @@ const LIMIT_MS = 120_000;
 const { dataPort, metaPort } = seedAddress("node1");
 
 async function threeNodes(bytesPerMs = 125_000) {
-  const flags = { default_replica_num: "3", internal_secret: "simulated" };
+  const flags = { default_replica_num: "3" };
   const cluster = new SimCluster({ seed: SEED, changes: {}, flags, network: { bytesPerMs } });
   const elections = new Elections(cluster);
   await cluster.form();

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 import { EPOCH_MS, type SimCluster, type SimClusterOptions } from "../src/index.ts";
 import { amount } from "../src/testing/index.ts";
+import { dropAsReleased, HELD } from "./support/orphans.ts";
 
 const MINUTE_MS = 60_000;
 const counting = (name: string, resample = "", interval = "1s") =>
@@ -133,7 +134,7 @@ describe("continuous queries", () => {
   });
 
   it("use their creator's current privileges in each run, never those of a later user with that name", async () => {
-    const at = await running();
+    const at = await running({ nodes: 1, ...HELD });
     const ann = { user: "ann", password: "secret" };
     const all = "READ_TIMESERIES, INSERT_TIMESERIES, CREATE_CONTINUOUS_QUERY";
     const hire = () => at.sql("CREATE USER ann 'secret'", `GRANT USER ann PRIVILEGES ${all} ON root`);
@@ -148,7 +149,7 @@ describe("continuous queries", () => {
     await at.sql("GRANT USER ann PRIVILEGES INSERT_TIMESERIES ON root", "ALTER USER ann SET PASSWORD 'other'");
     await at.cluster.run(10_000);
     await at.expectAll("c");
-    await at.sql("DROP USER ann");
+    await dropAsReleased(at, "ann");
     await hire();
     const written = await at.windows("c");
     await at.switchOff(10_000);

@@ -6,7 +6,9 @@ import {
   kvConformance,
   loggerConformance,
   metricsConformance,
+  type NetFixture,
   netConformance,
+  peerKeyConformance,
   randomConformance,
 } from "@ringtide/common/conformance";
 import {
@@ -72,13 +74,16 @@ loggerConformance("simulated", async () => {
   return { logger: book.logger("process"), lines: async () => book.lines, dispose };
 });
 
-netConformance("simulated", async () => {
+async function simulatedNet(): Promise<NetFixture> {
   const { scheduler, stop } = pumped();
   const owner = scheduler.owner("process");
   const clock = new SimClock(scheduler, owner);
   const net = new SimNet(new Network(scheduler, new SeededRandom(1)), owner, clock, "host");
   return { net, clock, host: "host", dispose: async () => stop() };
-});
+}
+
+netConformance("simulated", simulatedNet);
+peerKeyConformance("simulated", simulatedNet);
 
 httpConformance("simulated", async () => {
   const { scheduler, stop } = pumped();

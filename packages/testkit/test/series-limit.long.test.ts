@@ -9,7 +9,7 @@ it("one full node makes all leaders of its groups reject new series, but only wh
   await cluster.run(5000);
   for (const device of DEVICES) {
     expect(await refusal(sql(insert(device, "t")))).toContain(
-      `SERIES_LIMIT: cannot create ${device}.t: node 3 has reached max_series (12); path level 2 in root.a has the most values`,
+      `SERIES_LIMIT: cannot create ${device}.t: node 3 has reached max_series (12), and root.a holds 12 series there; path level 2 in root.a has the most values`,
     );
     await sql(insert(device, "s"));
   }
@@ -57,7 +57,7 @@ it("a shortened TTL keeps its series for UNDO until the limit is reached, and th
   await sql("ALTER DATABASE root.a WITH TTL=1d, EXPIRE_SERIES=true", "CREATE DATABASE root.b", "SET TTL TO root.b 1d");
   await cluster.run(10_000);
   expect(await rows("COUNT TIMESERIES root.a")).toEqual([String(DEVICES.length)]);
-  await sql("CREATE TIMESERIES root.b.d.s INT32");
+  await sql("CREATE TIMESERIES root.a.d0.t INT32");
   await cluster.run(10_000);
   expect(await rows("COUNT TIMESERIES root.a")).toEqual(["0"]);
   expect(await rows("SHOW DELETIONS")).toEqual([

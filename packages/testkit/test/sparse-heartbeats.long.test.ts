@@ -20,7 +20,7 @@ const { dataPort, metaPort } = seedAddress("node7");
 
 /** Node 7 shares no data group with nodes 3 and 4. */
 function sevenNodes(seed = SEED): SimCluster {
-  const flags = { default_replica_num: "3", internal_secret: "simulated", quiesce_after_ms: "1000" };
+  const flags = { default_replica_num: "3", quiesce_after_ms: "1000" };
   return new SimCluster({ seed, nodes: NODES, changes: {}, flags });
 }
 

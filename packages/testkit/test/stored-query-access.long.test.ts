@@ -1,6 +1,7 @@
 import { assert, isPathPrivilege, PRIVILEGES } from "@ringtide/common";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { dropAsReleased, HELD } from "./support/orphans.ts";
 
 let at: Awaited<ReturnType<typeof backingUp>>;
 
@@ -22,7 +23,7 @@ const query = (name: string, device: string, target = device) =>
   `CREATE CQ ${name} BEGIN SELECT count(t) INTO ${target}(n) FROM ${device} GROUP BY (1d) END`;
 
 beforeAll(async () => {
-  at = await backingUp({ nodes: 1 });
+  at = await backingUp({ nodes: 1, ...HELD });
   await at.sql("INSERT INTO root.mine.d(time, t) VALUES (1, 1)", "INSERT INTO root.secret.d(time, t) VALUES (1, 1)");
   await createUser("anna");
   await createUser("manager", "DROP_CONTINUOUS_QUERY");
@@ -62,7 +63,7 @@ describe.each([
 
   it("does not belong to a new user with the name of its owner", async () => {
     await execute("anna", create("orphan", "root.mine.d"));
-    await at.sql("DROP USER anna");
+    await dropAsReleased(at, "anna");
     await createUser("anna");
     expect(await execute("anna", show)).toEqual({ names: [], notes: expect.stringMatching(/^1 .* is hidden/) });
     expect(await refusal(execute("anna", `DROP ${kind} orphan`))).toMatch(/^NO_PERMISSION.*DROP_CONTINUOUS_QUERY/);

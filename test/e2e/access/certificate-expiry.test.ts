@@ -56,30 +56,34 @@ it("doctor and the metric warn 30 days ahead, until the certificate is renewed",
 it.each([
   { days: -1, problem: "certificate-expired", cause: "the certificate of its CA has expired" },
   { days: 400, problem: "certificate-not-yet-valid", cause: "the certificate of its CA is not valid yet" },
-])("doctor at both nodes, nodetool and the client name the cause: $cause", async ({ days, problem, cause }) => {
-  const { nodes } = await nodesOn([HOST, HOST]);
-  const [healthy, affected] = nodes;
-  await Promise.all(nodes.map((node) => node.startAs("today")));
-  await Promise.all(nodes.map((node) => node.kill()));
-  const invalid = await createAuthority(endingIn(days));
-  const authorities = authority.certificate + invalid.certificate;
-  let caFile = "";
-  for (const node of nodes) {
-    const directory = new CertificateDirectory();
-    directory.write(
-      await createCertificate(node === affected ? invalid : authority, LOCAL, endingIn(100)),
-      authorities,
-    );
-    node.startWith({ settings: { tls: "required", ...directory.files } });
-    caFile = directory.files.tls_authorities;
-  }
-  await Promise.all(nodes.map((node) => node.prints("ready: clients on")));
+])(
+  "the nodes stay connected, and doctor, nodetool and the client name the cause: $cause",
+  async ({ days, problem, cause }) => {
+    const { nodes } = await nodesOn([HOST, HOST]);
+    const [healthy, affected] = nodes;
+    await Promise.all(nodes.map((node) => node.startAs("today")));
+    await Promise.all(nodes.map((node) => node.kill()));
+    const invalid = await createAuthority(endingIn(days));
+    const authorities = authority.certificate + invalid.certificate;
+    let caFile = "";
+    for (const node of nodes) {
+      const directory = new CertificateDirectory();
+      directory.write(
+        await createCertificate(node === affected ? invalid : authority, LOCAL, endingIn(100)),
+        authorities,
+      );
+      node.startWith({ settings: { tls: "required", ...directory.files } });
+      caFile = directory.files.tls_authorities;
+    }
+    await Promise.all(nodes.map((node) => node.prints("ready: clients on")));
 
-  expect(await problemsOf(affected)).toMatch(new RegExp(`^${problem}: the CA certificate of node 2 .*ca\\.crt`));
-  await expect
-    .poll(() => problemsOf(healthy))
-    .toContain(`node 2 is running, but node 1 cannot connect to it with TLS: ${cause}`);
-  const { err } = await runScript("nodetool.sh", ["-p", `${affected.spec.ports.rpc}`, "--tls-ca", caFile, "status"]);
-  expect(err).toContain(`${cause}: subject CN=Ringtide authority`);
-  await expect(connect({ addresses: [affected.rpc], tls: { authorities } })).rejects.toThrow(cause);
-});
+    // Certificates govern only the client ports, so each node still gets the status of the other.
+    for (const node of [affected, healthy])
+      await expect
+        .poll(() => problemsOf(node))
+        .toMatch(new RegExp(`^${problem}: the CA certificate of node 2 .*ca\\.crt[^\\n]*$`));
+    const { err } = await runScript("nodetool.sh", ["-p", `${affected.spec.ports.rpc}`, "--tls-ca", caFile, "status"]);
+    expect(err).toContain(`${cause}: subject CN=Ringtide authority`);
+    await expect(connect({ addresses: [affected.rpc], tls: { authorities } })).rejects.toThrow(cause);
+  },
+);

@@ -135,6 +135,7 @@ it.each<readonly [string, (directory: string) => ReturnType<typeof named>, RegEx
     /^CONFIG_INVALID_VALUE: .*first line is empty/,
   ],
   ["has too few characters", (directory) => withFile(directory, "abc\n"), /^ACCESS_INVALID: .*needs 4 to/],
+  ["has the initial password", (directory) => withFile(directory, "root\n"), /^ACCESS_INVALID: .*initial password/],
   [
     "is UTF-16",
     (directory) => withFile(directory, Buffer.from(`\ufeff${FIRST}`, "utf16le")),

@@ -23,8 +23,15 @@ function node(number: number) {
   return { address, dataDirectory, at: ["-h", address.host, "-p", String(address.port)] };
 }
 
-it("is open to everybody until root has a password", async () => {
+it("is open on the nodes' machine until root has a password", async () => {
   expect(await runScript("nodetool.sh", [...node(1).at, "ring"])).toMatchObject({ code: 0, err: "" });
+});
+
+it("refuses root as the new password of root", async () => {
+  const { at, dataDirectory } = node(1);
+  const env = { RINGTIDE_NEW_PASSWORD: "root" };
+  const { code, err } = await runScript("set-root-password.sh", [...at, "--data", dataDirectory], { env });
+  expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(/^ACCESS_INVALID: .*initial password/) });
 });
 
 it("sets root's password with the owner key of any node, and then requires a login", async () => {

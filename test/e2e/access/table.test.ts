@@ -139,6 +139,7 @@ const COMMANDS: Readonly<Record<string, readonly OperatorCommand[]>> = {
     { do: "sync" },
     { do: "doctor" },
     { do: "pending" },
+    { do: "rotation" },
   ],
   "testing an MQTT rule": [{ do: "testMqtt", topic: "t", payload: "1" }],
   "the operator call `saveDashboard`": [

@@ -67,6 +67,4 @@ it("a running cluster gets passwords and TLS, node by node, without a failed wri
   await eventually("all nodes are alive", async () =>
     (await fetchStatus(parseAddress(first), { tls, ...ROOT })).nodes.every(({ alive }) => alive),
   );
-  for (const { logFile } of state.nodes)
-    expect(readFileSync(logFile, "utf8")).not.toMatch(/TLS connection to a peer that supports TLS failed/);
 });

@@ -5,7 +5,7 @@ import { encodeMessage, Nothing } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { doubles } from "../../support/bad-input/blocks.ts";
-import { CALL_CASES, SERVICES } from "../../support/bad-input/call-cases.ts";
+import { CALL_CASES, keyFor, SERVICES } from "../../support/bad-input/call-cases.ts";
 import { collect, dial, withConnection } from "../../support/bad-input/raw-client.ts";
 import {
   HALF_FRAME_KEPT_OPEN,
@@ -155,15 +155,16 @@ describe("bad input to a running cluster", () => {
   )("%s on the %s port", async (_what, endpoint, bytes, isCut) => {
     const { port } = target.address(3, endpoint);
     const before = target.malformedLines(3, port);
-    await sendMessage(port, `/${SERVICES[endpoint]}/${METHOD[endpoint]}`, bytes, isCut);
+    await sendMessage(port, `/${SERVICES[endpoint]}/${METHOD[endpoint]}`, bytes, isCut, keyFor(endpoint));
     if (isCut) await logs(3, port, before);
     await livesOn(0);
   });
 
   /** An empty request is refused too, but by the method and not for lack of connections. */
   const askNothing = (endpoint: Endpoint) =>
-    withConnection(dial(target.address(3, endpoint), SERVICES[endpoint], target.metadata(1, 3)), (connection) =>
-      collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
+    withConnection(
+      dial(target.address(3, endpoint), SERVICES[endpoint], target.metadata(1, 3), keyFor(endpoint)),
+      (connection) => collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
     );
 
   it("more connections than allowed on the client port", async () => {

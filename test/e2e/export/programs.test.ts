@@ -52,6 +52,11 @@ it("the scripts keep a table up to date, while a standby collector and SyncTool 
   expect(await (await page(0)).json()).toMatchObject({ nodes: [{ node: 1 }] });
   const html = await (await page(1, "text/html")).text();
   expect([html.includes("&#60;b&#62;"), html.includes("<b>")]).toEqual([true, false]);
+  for (const position of [0, 1]) {
+    const headers = { "x-forwarded-for": "203.0.113.9" };
+    const refused = await fetch(`http://127.0.0.1:${programs.port(position)}/status`, { headers });
+    expect([refused.status, await refused.text()]).toEqual([403, expect.stringContaining("set-root-password")]);
+  }
 
   tool.child.kill("SIGTERM");
   await collector.end();

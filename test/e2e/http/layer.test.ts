@@ -51,6 +51,21 @@ it("a node applies the rules for passwords, audits logins sparingly, and finishe
   expect(await status({ ...remote, ...basic("ann", "ann-secret") })).toBe(200);
   expect(await status({ ...remote, ...basic("root", "root") })).toBe(403);
 
+  // So the console shows another machine its login form.
+  const browser = { ...remote, "ringtide-console": "1" };
+  const inConsole = (path: string, form?: object) =>
+    send(`http://${HOST}:${port}/console/${path}`, form && JSON.stringify(form), browser);
+  expect(await inConsole("session")).toMatchObject({ status: 200, text: expect.not.stringContaining("login") });
+  expect(await status(browser)).toBe(401);
+  for (const user of ["root", ""]) {
+    const { status, text, headers } = await inConsole("login", { user, password: user });
+    expect([status, text, headers.get("set-cookie")]).toEqual([
+      403,
+      expect.stringContaining("set-root-password"),
+      null,
+    ]);
+  }
+
   expect((await send(sql, "ALTER USER root SET PASSWORD 'root-secret'")).status).toBe(200);
   expect([await status({}), await status({}, `${sql}?u=ann&p=bad-secret`)]).toEqual([401, 401]);
   expect(await send(sql, SELECT, dummy)).toMatchObject({ status: 401, text: expect.stringContaining("USER:PASSWORD") });

@@ -37,7 +37,9 @@ describe("an IoTDB client", () => {
     const request = { protocol: 2, zone: "GMT+08:00", user: "root", password: "wrong" };
     expect((await client.call("openSession", { request })).status).toMatchObject({ code: 600 });
     expect((await client.execute("SHOW STORAGE GROUP")).status).toMatchObject({ code: 601 });
+    await expect(client.call("getProperties", {})).rejects.toThrow(/log.? ?in/i);
     expect((await client.call("openSession", { request: { ...request, password: "root" } })).status.code).toBe(200);
+    expect(await client.call("getProperties", {})).toMatchObject({ precision: "ms" });
     expect(await client.call("getTimeZone", {})).toMatchObject({ zone: "+08:00" });
     const unknown = Buffer.from("0000001580010001000000046e6f6e6500000001000b00010000000000", "hex");
     unknown.writeUInt32BE(unknown.length - 4);

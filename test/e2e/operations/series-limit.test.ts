@@ -10,10 +10,11 @@ import { publishAs } from "../../support/mqtt-publisher.ts";
 import { runScript } from "../../support/scripts.ts";
 import { send, urlOf } from "../http/support.ts";
 
-/* A cluster that has reached max_series rejects new series on every protocol, and stores all other values. */
+/* A cluster whose tenants have all reached their limit rejects new series on every protocol, and stores all other values. */
 
 const MAX_SERIES = 60;
-const REASON = /node \d has reached max_series \(60\); the tag request in root\.db has the most values/;
+const REASON =
+  /node \d has reached max_series \(60\), and root\.db holds 60 series there; the tag request in root\.db has the most values/;
 
 let state: LocalClusterState;
 let session: Session;
@@ -33,9 +34,13 @@ beforeAll(async () => {
     return answer === "no error";
   });
   await caughtUp(rpcAddresses(state));
-  const requests = Array.from({ length: MAX_SERIES - 2 }, (_, i) => `http,host=h${i % 2},request=r${i} v=1 1`);
+  const requests = Array.from({ length: MAX_SERIES - 1 }, (_, i) => `http,host=h${i % 2},request=r${i} v=1 1`);
   await eventually("the series are created", async () => (await write(["plain v=1 1", ...requests])).status === 204);
-  expect(await publishAs(parseAddress(node().mqtt ?? ""), "root", "root", '{"v": 1}')).toBe(0);
+  const publish = () => publishAs(parseAddress(node().mqtt ?? ""), "root", "root", '{"v": 1}');
+  await eventually("smaller tenants may exceed the limit", async () => (await publish()) === 0);
+  const fill = () =>
+    refusal(session.execute("INSERT INTO root.other.d(time, a, b, c, d, e) VALUES (1, 1, 1, 1, 1, 1)"));
+  await eventually("they use up their 10%", async () => (await fill()) === "no error");
   await caughtUp(rpcAddresses(state));
 });
 
@@ -64,7 +69,7 @@ it("SQL gets an error that names the series, the key and the tag with the most v
 
 it("the error does not name the tags of another storage group", async () => {
   expect(await refusal(session.execute("INSERT INTO root.other.d(time, s) VALUES (1, 1)"))).toMatch(
-    /max_series \(60\); nodetool doctor names the tag/,
+    /root\.other holds 5 series there, which is all of its share; nodetool doctor names the tag/,
   );
 });
 
@@ -155,15 +160,17 @@ it("IoTDB's REST API does the same", async () => {
 });
 
 it("metrics and doctor report the limit, and no rejected series exists", async () => {
-  expect(await rows("COUNT TIMESERIES root.**")).toEqual([String(MAX_SERIES)]);
+  expect(await rows("COUNT TIMESERIES root.**")).toEqual([String(MAX_SERIES + 6)]);
   const text = await metrics();
-  expect(text).toMatch(/^ringtide_series(\{.*\})? 60$/m);
+  expect(text).toMatch(/^ringtide_series(\{.*\})? 66$/m);
   expect(text).toMatch(/^ringtide_series_limit(\{.*\})? 60$/m);
   expect(text).toMatch(/^ringtide_memory_used_bytes\{.*part="series".*\} [1-9]\d{3,}$/m);
   const { host, port } = parseAddress(node().rpc);
   const { out } = await runScript("nodetool.sh", ["-h", host, "-p", String(port), "doctor", "--json"]);
   expect(out).toContain("series-limit");
-  expect(out).toContain("holds 60 series, and its max_series is 60: its groups reject new series; the tag request");
+  expect(out).toContain(
+    "holds 66 series, and its max_series is 60: its groups reject new series of all tenants, of which the largest is root.db (60 series); the tag request",
+  );
 });
 
 it("accepts new series again after some are deleted", async () => {

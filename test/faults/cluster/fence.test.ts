@@ -46,10 +46,13 @@ function startAgain(state: LocalClusterState, node: LocalNode): Promise<Finished
   return runScript("start-node.sh", args, { cwd: PROJECT });
 }
 
-/** Omits the identity, which records the fence, and the key-value store, which rewrites its files when it is opened. */
+/** The identity records the fence, and a fenced node deletes its secret. */
+const CHANGED_FILES = ["identity.json", "secret.json"];
+
+/** Also omits the key-value store, which rewrites its files when it is opened. */
 function digestsOf({ dataDirectory }: LocalNode): Record<string, string> {
   const paths = readdirSync(dataDirectory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name !== "identity.json" && !entry.parentPath.endsWith("/kv"))
+    .filter((entry) => entry.isFile() && !CHANGED_FILES.includes(entry.name) && !entry.parentPath.endsWith("/kv"))
     .map(({ parentPath, name }) => join(parentPath, name));
   return Object.fromEntries(paths.map((path) => [path, createHash("sha256").update(readFileSync(path)).digest("hex")]));
 }
@@ -79,6 +82,7 @@ it("lost nodes that start after force-quorum acknowledge nothing, say why, and k
       expect(unit).toContain(`\nRestartPreventExitStatus=${code}\n`);
     }
     expect(lost.map(digestsOf)).toEqual(files);
+    for (const { dataDirectory } of lost) expect(readdirSync(dataDirectory)).not.toContain("secret.json");
   };
   await expectRefusedStarts();
   expect(await writeAndCount(survivor, 3)).toBe(3 * DEVICES);

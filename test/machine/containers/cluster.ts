@@ -12,11 +12,12 @@ import { PROJECT } from "../../support/scripts.ts";
 
 const IMAGE = "ringtide-test";
 const SEEDS = [1, 2, 3];
+const SECRET = "the-secret-that-the-containers-share";
 const UP_MS = 120_000;
 
 const nameOf = (node: number) => `node${node}`;
 
-/** A node's container, configured as in docker-compose.yml. */
+/** A node's container, configured as in docker-compose.yml, but with the secret in a flag. */
 class NodeContainer extends GenericContainer {
   constructor(node: number, command: "start" | "add", network: StartedNetwork) {
     super(IMAGE);
@@ -24,7 +25,16 @@ class NodeContainer extends GenericContainer {
     this.hostConfig.RestartPolicy = { Name: "unless-stopped" };
     this.withNetwork(network)
       .withNetworkAliases(nameOf(node))
-      .withCommand([command, "--cluster_rpc_ip", nameOf(node), "--seed_nodes", seeds])
+      .withCommand([
+        command,
+        "--cluster_rpc_ip",
+        nameOf(node),
+        "--seed_nodes",
+        seeds,
+        "--internal_secret",
+        SECRET,
+        "--needs_password=false",
+      ])
       .withWaitStrategy(Wait.forHealthCheck())
       .withStartupTimeout(UP_MS);
   }

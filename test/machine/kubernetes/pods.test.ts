@@ -21,7 +21,10 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
   beforeAll(async () => {
     pods = new Pods();
     await pods.open();
-    pods.secrets.set("ringtide", { "root-password": `${FIRST_PASSWORD}\n`, "internal-secret": "0123abcd\n" });
+    pods.secrets.set("ringtide", {
+      "root-password": `${FIRST_PASSWORD}\n`,
+      "internal-secret": `${"0123abcd".repeat(8)}\n`,
+    });
     pods.apply("base");
   });
   afterAll(() => pods?.close());

@@ -1,7 +1,14 @@
 import { spawnSync } from "node:child_process";
 
 /** Features that only some machines offer to tests. */
-export type Capability = "namespaces" | "packet filters" | "mounts" | "systemd" | "failover" | "etcd";
+export type Capability =
+  | "namespaces"
+  | "packet filters"
+  | "mount namespaces"
+  | "mounts"
+  | "systemd"
+  | "failover"
+  | "etcd";
 
 const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly commands: readonly string[][] }>> = {
   namespaces: {
@@ -40,6 +47,13 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
       ["script", "--version"],
       ["env", "PATH=/usr/local/bin:/usr/bin", "npm", "--version"],
       ["unshare", "--mount", "mount", "-t", "cgroup2", "cgroup2", "/sys/fs/cgroup"],
+    ],
+  },
+  "mount namespaces": {
+    needs: "root, unshare, nsenter and mount(8)",
+    commands: [
+      ["nsenter", "--version"],
+      ["unshare", "--mount", "mount", "-t", "tmpfs", "tmpfs", "/mnt"],
     ],
   },
   mounts: {

@@ -91,9 +91,7 @@ export class Namespaces implements Network {
     const name = this.#namespace(node);
     await ip("netns", "add", name);
     await this.#plug(node, ["netns", name], "eth0");
-    await ip("-n", name, "link", "set", "lo", "up");
-    await ip("-n", name, "addr", "add", `${this.hostOf(node)}/24`, "dev", "eth0");
-    await ip("-n", name, "link", "set", "eth0", "up");
+    await configure(name, this.hostOf(node));
   }
 
   /** Connects the bridge with an interface in another namespace. */
@@ -178,6 +176,64 @@ export class Namespaces implements Network {
     await ip("link", "del", this.#hostLink).catch(() => undefined);
     this.#settled();
   }
+}
+
+/** A network namespace with one address besides loopback. */
+export interface Machine {
+  readonly host: string;
+  /** The prefix that runs a command there. */
+  readonly command: readonly string[];
+}
+
+let pairs = 0;
+
+/** Two network namespaces with one link between them. They have no other route, not even to this process. */
+export class MachinePair {
+  readonly first: Machine;
+  readonly second: Machine;
+  readonly #names: readonly string[];
+  readonly #settled: () => void;
+
+  private constructor(first: string, second: string) {
+    // These addresses are reserved for documentation.
+    this.first = { host: "192.0.2.1", command: ["ip", "netns", "exec", first] };
+    this.second = { host: "192.0.2.2", command: ["ip", "netns", "exec", second] };
+    this.#names = [first, second];
+    this.#settled = atExit(() => {
+      for (const name of this.#names) spawnSync("ip", ["netns", "del", name]);
+    });
+  }
+
+  static async open(): Promise<MachinePair> {
+    await removeLeftovers();
+    const prefix = `rt${process.pid}n0p${++pairs}`;
+    const [first, second] = [`${prefix}a`, `${prefix}b`];
+    const pair = new MachinePair(first, second);
+    await ip("netns", "add", first);
+    await ip("netns", "add", second);
+    await ip("-n", first, "link", "add", "eth0", "type", "veth", "peer", "name", "eth0", "netns", second);
+    await configure(first, pair.first.host);
+    await configure(second, pair.second.host);
+    return pair;
+  }
+
+  async close(): Promise<void> {
+    for (const name of this.#names) await removeNamespace(name);
+    this.#settled();
+  }
+}
+
+/** Returns the kernel's table of the TCP and UDP sockets that listen on a machine, as `tcp 192.0.2.1:9003`. */
+export async function listeningSockets({ command: [program = "", ...args] }: Machine): Promise<string[]> {
+  const { stdout } = await run(program, [...args, "ss", "--no-header", "--listening", "--numeric", "--tcp", "--udp"]);
+  const rows = stdout.split("\n").filter((line) => line !== "");
+  return rows.map((row) => row.split(/\s+/)).map(([protocol, , , , address]) => `${protocol} ${address}`);
+}
+
+async function configure(namespace: string, host: string): Promise<void> {
+  await ip("-n", namespace, "link", "set", "lo", "up");
+  await ip("-n", namespace, "addr", "add", `${host}/24`, "dev", "eth0");
+  await ip("-n", namespace, "link", "set", "eth0", "up");
 }
 
 async function removeNamespace(name: string): Promise<void> {

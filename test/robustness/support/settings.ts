@@ -29,3 +29,9 @@ export const FAST: Readonly<Record<string, string>> = {
   disk_stall_limit_ms: "1000",
   loop_stall_limit_ms: "1000",
 };
+
+/** What nodes beyond loopback need to form a cluster, and to serve a test on another machine that has no password. */
+export const ACROSS_MACHINES: Readonly<Record<"internal_secret" | "needs_password", string>> = {
+  internal_secret: "the-secret-that-the-nodes-of-a-test-share",
+  needs_password: "false",
+};

@@ -1,5 +1,5 @@
 import { operate } from "@ringtide/client";
-import { type Connection, dataGroup, type ErrorCode } from "@ringtide/common";
+import { type Connection, dataGroup, type ErrorCode, type PeerKey } from "@ringtide/common";
 import {
   CancelRequest,
   CLIENT_SERVICE,
@@ -17,7 +17,7 @@ import {
   ReadRequest,
   SYNC_SERVICE,
 } from "@ringtide/proto";
-import { call, collect, dial, exchange, newSessionId, Refused, withConnection } from "./raw-client.ts";
+import { call, collect, dial, exchange, LOCAL_KEY, newSessionId, Refused, withConnection } from "./raw-client.ts";
 import { type Endpoint, MAX_CONNECTIONS, type Target } from "./target.ts";
 import type { OnlineCase } from "./types.ts";
 
@@ -32,6 +32,10 @@ export const SERVICES: Record<Endpoint, string> = {
   client: CLIENT_SERVICE,
   sync: SYNC_SERVICE,
 };
+
+export function keyFor(endpoint: Endpoint): PeerKey | undefined {
+  return endpoint === "client" || endpoint === "sync" ? undefined : LOCAL_KEY;
+}
 
 type Send = (connection: Connection, method: string, message: Uint8Array) => Promise<unknown>;
 
@@ -75,7 +79,9 @@ function asPeer<T>(
   metadata = {},
 ): Promise<T> {
   const all = { ...target.metadata(1, 2), ...metadata };
-  return withConnection(dial(target.address(2, endpoint), SERVICES[endpoint], all), work);
+  // Only the protocol of 0.6.0 has this header.
+  const key = "ringtide-secret" in metadata ? undefined : keyFor(endpoint);
+  return withConnection(dial(target.address(2, endpoint), SERVICES[endpoint], all, key), work);
 }
 
 async function forward(target: Target, endpoint: Endpoint, request: Init<ForwardRequest>): Promise<void> {
@@ -152,6 +158,7 @@ const STRANGERS: readonly (readonly [string, ErrorCode, Record<string, string>])
   ["an unknown node", "NODE_MISMATCH", { "ringtide-node": "9" }],
   ["a node id that is not a number", "NODE_MISMATCH", { "ringtide-node": "one" }],
   ["a wrong secret", "UNAUTHENTICATED", { "ringtide-secret": "guessed" }],
+  ["a caller without a key", "UNAUTHENTICATED", { "ringtide-secret": "" }],
 ];
 
 /** The methods that only members may call. Hello, Join and Replace are also open to nodes outside the cluster. */
@@ -193,7 +200,8 @@ export const CALL_CASES: readonly OnlineCase[] = [
       send: async (target) => {
         const leader = (await target.status()).groups[0]?.leader ?? 0;
         const address = target.address(leader, "meta");
-        await withConnection(dial(address, META, target.metadata((leader % 3) + 1, leader)), async (connection) => {
+        const metadata = target.metadata((leader % 3) + 1, leader);
+        await withConnection(dial(address, META, metadata, LOCAL_KEY), async (connection) => {
           const request = encodeMessage(ForwardRequest, { id: 1, group: 0, kind: PLAN, payload });
           const answer = await exchange(connection, "Forward", request);
           const { errorCode, errorMessage } = decodeMessage(ForwardResponse, answer, "answer");

@@ -1,4 +1,5 @@
-import { type Address, type Connection, nullLogger } from "@ringtide/common";
+import { peerKeyOf } from "@ringtide/cluster";
+import { type Address, type Connection, nullLogger, type PeerKey, type PeerKeys } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import {
   CLIENT_SERVICE,
@@ -19,9 +20,23 @@ import { openBlock, type Value, valueAt } from "@ringtide/tsfile";
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
-/** Connects to any port of a node. */
-export function dial(address: Address, service: string, metadata: Readonly<Record<string, string>> = {}): Connection {
-  return net.connect(address, { service, metadata, maxMessageBytes: 16 << 20, connectTimeoutMs: HANG_LIMIT_MS });
+/** The key of a cluster on loopback that has no secret. */
+export const LOCAL_KEY: PeerKey = peerKeyOf("");
+
+/** Connects to any port of a node. An internal port needs a key. */
+export function dial(
+  address: Address,
+  service: string,
+  metadata: Readonly<Record<string, string>> = {},
+  key?: PeerKey,
+): Connection {
+  const keys: PeerKeys | undefined = key && {
+    calling: key,
+    accepted: [],
+    acceptsOldProtocol: false,
+    onChange: () => () => undefined,
+  };
+  return net.connect(address, { service, metadata, maxMessageBytes: 16 << 20, connectTimeoutMs: HANG_LIMIT_MS, keys });
 }
 
 /** Runs `work` with a connection, and then closes the connection. */

@@ -1,5 +1,8 @@
+import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
+import type { PeerKey } from "@ringtide/common";
+import { connectWithKey } from "@ringtide/rpc";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 
 /** The first bytes of any HTTP/2 connection, and an empty SETTINGS frame. */
@@ -75,9 +78,18 @@ export const RAW_MESSAGES: readonly (readonly [name: string, bytes: Uint8Array, 
  * Calls a method over HTTP/2 with these bytes as the body. Resolves when the call has ended. With `isCut`, the
  * connection breaks right after the bytes.
  */
-export function sendMessage(port: number, path: string, bytes: Uint8Array, isCut: boolean): Promise<void> {
+export async function sendMessage(
+  port: number,
+  path: string,
+  bytes: Uint8Array,
+  isCut: boolean,
+  key?: PeerKey,
+): Promise<void> {
+  const tcp = connect(port, "127.0.0.1");
+  await once(tcp, "connect");
+  const socket = key === undefined ? tcp : connectWithKey(tcp, key);
+  if (key !== undefined) await once(socket, "secureConnect");
   return new Promise((resolve, reject) => {
-    const socket = connect(port, "127.0.0.1");
     const session = connectHttp2(`http://127.0.0.1:${port}`, { createConnection: () => socket });
     const headers = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
     const request = session.request(headers);

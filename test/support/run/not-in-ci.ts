@@ -14,6 +14,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/upgrade/same-results.test.ts", packages: ["query"] },
   { files: "test/upgrade/manuals.test.ts", packages: ["sql", "session"] },
   { files: "test/upgrade/{addresses,disks,stored-clusters}.test.ts", packages: ["cluster", "raft"] },
+  { files: "test/upgrade/closing.test.ts", packages: ["cluster", "rpc"] },
   { files: "test/upgrade/{sync-changes,synced-target}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
   { files: "test/upgrade/csv-imports.test.ts", packages: ["bulk"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },

@@ -1,3 +1,7 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
+import { CONSOLE_LOGINS } from "./console-logins.ts";
+import { OTHER_MACHINES } from "./other-machines.ts";
+import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
+import { TOKENS } from "./tokens.ts";
 
-export const UPGRADE_CASES: readonly UpgradeCase[] = [];
+export const UPGRADE_CASES: readonly UpgradeCase[] = [CONSOLE_LOGINS, OTHER_MACHINES, REASSIGNED_QUERIES, TOKENS];

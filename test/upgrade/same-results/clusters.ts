@@ -39,14 +39,20 @@ async function startCluster(programs: ReleasedPrograms, first: Version, second: 
     await Promise.all(nodes.map((node) => node.kill()));
     rmSync(home, { recursive: true, force: true });
   });
-  await Promise.all([nodes[0].startAs(first, FLAGS), nodes[1].startAs(second, FLAGS)]);
+  await Promise.all(nodes.map((node) => node.startAs(first, FLAGS)));
+  await untilVersion(nodes, first === "today" ? NEWEST_CLUSTER_VERSION : PREVIOUS.clusterVersion);
+  // Seeds of different releases do not form a cluster.
+  if (second !== first) {
+    await nodes[1].stop();
+    await nodes[1].startAs(second, FLAGS);
+  }
   const session = await connectPinned(nodes[0].rpc, HANG_LIMIT_MS);
   onTestFinished(() => session.close());
   return { home, nodes, session };
 }
 
 /** A new cluster raises its version and that of its encoder shortly after the start. Until then, it writes no packs. */
-async function untilVersion({ nodes }: Cluster, version: number): Promise<void> {
+async function untilVersion(nodes: readonly NodeProcess[], version: number): Promise<void> {
   for (const [name, number] of Object.entries({ "version of the cluster": version, encoder: 3 })) {
     const line = `"version":${number},"message":"switched to a newer ${name}`;
     await eventually(`a node logs ${line}`, () => nodes.some(({ output }) => output.includes(line)));
@@ -77,11 +83,6 @@ export class Clusters implements Writer {
       startCluster(programs, "released", "released"),
       startCluster(programs, "released", "today"),
       startCluster(programs, "today", "today"),
-    ]);
-    await Promise.all([
-      untilVersion(released, PREVIOUS.clusterVersion),
-      untilVersion(mixed, PREVIOUS.clusterVersion),
-      untilVersion(current, NEWEST_CLUSTER_VERSION),
     ]);
     return new Clusters(released, mixed, current);
   }

@@ -4,7 +4,6 @@ import { hasCode, type Logger, parseAddress, sleep } from "@ringtide/common";
 import {
   askInTurn,
   type CollectorConfig,
-  type Credentials,
   createDisk,
   createLogger,
   createMetrics,
@@ -13,7 +12,7 @@ import {
   systemClock,
 } from "@ringtide/common/node";
 import { Collector, type CollectorStatus } from "@ringtide/export";
-import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
+import { netToNode, runService, type ServiceArguments, statusServer, takeLock, type Visitor } from "@ringtide/program";
 import { Certificates, createNet, type FallbackProtocol, type PortRules } from "@ringtide/rpc";
 import { ownerEndpointOf } from "../owner-endpoint.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
@@ -70,7 +69,7 @@ async function rulesOf(config: CollectorConfig, home: string, logger: Logger): P
 }
 
 /** Filters the status to the tasks that the visitor may see, according to a node. */
-async function shownTo(visitor: Credentials | undefined, status: CollectorStatus): Promise<CollectorStatus> {
+async function shownTo(visitor: Visitor, status: CollectorStatus): Promise<CollectorStatus> {
   const endpoints = status.nodes
     .filter(({ trouble }) => trouble === undefined)
     .map(({ directory }) => ownerEndpointOf(directory));

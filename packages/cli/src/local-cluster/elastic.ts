@@ -1,8 +1,12 @@
-import { resolve } from "node:path";
+import { mkdirSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { parseAddress, type StatusReport } from "@ringtide/client";
+import { readClusterSecret } from "@ringtide/cluster";
 import { hasCode, RingtideError } from "@ringtide/common";
+import { createDisk } from "@ringtide/common/node";
 import { removeNode as removeFromCluster } from "../remove-node/remove-node.ts";
-import { newNode, READY_MS, removeNodeDirectory, STOP_MS, startNode } from "./local-cluster.ts";
+import { writeSecretFile } from "../secret-file.ts";
+import { newNode, READY_MS, removeNodeDirectory, STOP_MS, secretFileOf, startNode } from "./local-cluster.ts";
 import { accessTo, statusOf } from "./owner-connection.ts";
 import { choosePorts } from "./ports.ts";
 import { endNode, isNodeRunning } from "./processes.ts";
@@ -40,6 +44,7 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
   let state: LocalClusterState = { ...found, nodes, first: { ...first, lastNumber: number } };
   // Write the state first, so that the launcher knows the node whatever happens next.
   writeState(state);
+  await copySecret(found, secretFileOf(state, node));
   state = withNode(state, startNode(state, node));
   writeState(state);
   await waitReady([nodeOf(state, number)], state.nodes, READY_MS);
@@ -51,6 +56,16 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
   );
   // Reread the state: another command may have restarted a node in the meantime.
   return requireState(state.directory);
+}
+
+/** A local cluster has a secret if one was configured, after a rotation, or if its nodes listen beyond loopback. */
+async function copySecret({ nodes }: LocalClusterState, file: string): Promise<void> {
+  for (const { dataDirectory } of nodes.filter(isNodeRunning)) {
+    const secret = await readClusterSecret(createDisk(), dataDirectory);
+    if (secret === undefined || secret === "") continue;
+    mkdirSync(dirname(file), { recursive: true });
+    return writeSecretFile(file, secret);
+  }
 }
 
 /**

@@ -278,11 +278,19 @@ export function consoleUrlOf(state: LocalClusterState, node: LocalNode): string 
   return http && `${node.authorities ? "https" : "http"}://${http}/`;
 }
 
+/** The file with the secret that the cluster had when the node was added, if it had one. */
+export function secretFileOf({ directory }: LocalClusterState, { number }: LocalNode): string {
+  return `${nodeDirectory(directory, number)}/secret`;
+}
+
 /** Starts a stopped node. A node that is not a seed joins the cluster if it is not a member yet. */
 export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
   const { home, flags, isSeed } = commandOf(state, node);
   const sharedReceivers = `${state.directory}/alert-receivers.json`;
-  const spawned = spawnNode(node, { home, alert_receivers_file: sharedReceivers, ...flags }, !isSeed);
+  const secretFile = secretFileOf(state, node);
+  // A rotation may have retired the value that the cluster was started with.
+  const secret = existsSync(secretFile) && { internal_secret: "", internal_secret_file: secretFile };
+  const spawned = spawnNode(node, { home, alert_receivers_file: sharedReceivers, ...flags, ...secret }, !isSeed);
   return { ...node, ...spawned, authorities: authoritiesFile(flags, home) };
 }
 

@@ -1,5 +1,14 @@
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
-import { bytesText, type Config, checkSeeds, counted, foundingConfig, nullLogger, parseFlags } from "@ringtide/common";
+import {
+  bytesText,
+  type Config,
+  checkSeeds,
+  counted,
+  foundingConfig,
+  isLoopback,
+  nullLogger,
+  parseFlags,
+} from "@ringtide/common";
 import {
   absolutePath,
   createCompute,
@@ -115,4 +124,8 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
   );
   const lines = pairs.map(([key, value]) => `${key}=${shellQuoted(value)}`).join(", ");
   say(`start the node with start-node.sh${pairs.length === 0 ? "" : `. Its configuration must set ${lines}`}`);
+  const { seedNodes, internalSecret, internalSecretFile } = given;
+  const needsSecret = seedNodes.length > 1 && seedNodes.some(({ host }) => !isLoopback(host));
+  if (needsSecret && internalSecret === "" && internalSecretFile === "")
+    say("a backup has no cluster secret: run secret.sh --new once, and set its output as internal_secret on all nodes");
 }

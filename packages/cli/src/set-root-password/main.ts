@@ -57,8 +57,9 @@ async function run(argv: readonly string[]): Promise<void> {
     );
   const tls = readTls(args);
   requireFirstDataDirectory(dataDirectory, "--data");
-  await setRootPassword({ ...node, tls }, dataDirectory, await newPassword(args.passwordFile));
+  const notes = await setRootPassword({ ...node, tls }, dataDirectory, await newPassword(args.passwordFile));
   process.stdout.write("root has a new password\n");
+  for (const note of notes) process.stdout.write(`${note}\n`);
 }
 
 void runProgram(run);

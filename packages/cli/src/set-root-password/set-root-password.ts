@@ -1,5 +1,5 @@
 import { addressText, connect, sql } from "@ringtide/client";
-import { type Address, asRingtideError, checkPassword, RingtideError, sleep } from "@ringtide/common";
+import { type Address, asRingtideError, checkRootPassword, RingtideError, sleep } from "@ringtide/common";
 import { type Credentials, holdingClock, type ToolTls } from "@ringtide/common/node";
 import { ownerOf } from "@ringtide/program";
 
@@ -12,9 +12,16 @@ interface AskedNode extends Address {
   readonly tls: ToolTls;
 }
 
-/** Sets the password of root, logging in with the owner key from the data directory of a running node. */
-export async function setRootPassword(node: AskedNode, dataDirectory: string, password: string): Promise<void> {
-  checkPassword(password);
+/**
+ * Sets the password of root, logging in with the owner key from the data directory of a running node. Returns the
+ * statement's notes.
+ */
+export async function setRootPassword(
+  node: AskedNode,
+  dataDirectory: string,
+  password: string,
+): Promise<readonly string[]> {
+  checkRootPassword(password);
   const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
   for (;;) {
     try {
@@ -33,11 +40,15 @@ export async function setRootPassword(node: AskedNode, dataDirectory: string, pa
   }
 }
 
-async function alterRoot({ tls, ...node }: AskedNode, owner: Credentials, password: string): Promise<void> {
+async function alterRoot(
+  { tls, ...node }: AskedNode,
+  owner: Credentials,
+  password: string,
+): Promise<readonly string[]> {
   // Disable retries: the session must not fail over to another node, which would not accept this key.
   const session = await connect({ addresses: [node], tls, ...owner, retryTimeoutMs: 0 });
   try {
-    await session.execute(sql`ALTER USER root SET PASSWORD ${password}`);
+    return (await session.execute(sql`ALTER USER root SET PASSWORD ${password}`)).notes;
   } finally {
     await session.close();
   }

@@ -46,9 +46,12 @@ async function run(argv: readonly string[]): Promise<void> {
         node
           .usage(NODE)
           .positional("address", { type: "string", demandOption: true })
-          .option("join", text("a node of the cluster to join. The command asks for the cluster's internal_secret"))
+          .option(
+            "join",
+            text("a node of the cluster to join. The command asks for the secret that secret.sh prints there"),
+          )
           .options(REPLACE_FLAGS)
-          .option("secret-file", { ...text("read internal_secret from this private file"), implies: "join" })
+          .option("secret-file", { ...text("read that secret from this private file"), implies: "join" })
           .option("set", {
             ...text("a configuration key (see docs/configuration.md)"),
             array: true,

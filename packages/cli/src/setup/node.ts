@@ -1,12 +1,19 @@
 import { spawnSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { contentOfDirectory } from "@ringtide/backup";
 import { connect } from "@ringtide/client";
+import { checkNewSecret, newClusterSecret, readClusterSecret } from "@ringtide/cluster";
 import { addressText, type Config, checkSeeds, hasCode, isLoopback, RingtideError, sleep } from "@ringtide/common";
-import { askSecret, hasTerminal, holdingClock, readPasswordFile } from "@ringtide/common/node";
+import {
+  askSecret,
+  createDisk,
+  hasTerminal,
+  holdingClock,
+  readPasswordFile,
+  systemRandom,
+} from "@ringtide/common/node";
 import { abortOnInterrupt, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 import { ownerEndpointFile } from "../owner-endpoint.ts";
@@ -88,10 +95,11 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   const [first = ""] = directories;
   const hasData = await checkOldData(first, config, flags);
   const isNewCluster = join === undefined && restore === undefined && !hasData;
+  if (isNewCluster && config.internalSecret !== "") checkNewSecret(config.internalSecret);
   if (isNewCluster && keys["timestamp_precision"] === undefined) say(PRECISION_OFFER);
   const password = isNewCluster ? await newPassword(flags.passwordFile) : undefined;
-  const secret = keys["internal_secret"] ?? (await secretFor(flags));
-  const files = filesOf({ ...keys, internal_secret: secret });
+  const hasSecret = keys["internal_secret"] !== undefined || config.internalSecretFile !== "";
+  const files = filesOf(hasSecret ? keys : { ...keys, internal_secret: await secretFor(flags, first) });
 
   const stop = new AbortController();
   abortOnInterrupt(stop, { signals: ["SIGINT", "SIGTERM", "SIGHUP"], graceMs: MAX_WAIT_MS });
@@ -131,7 +139,7 @@ async function checkOldData(directory: string, config: Config, { join, restore }
       "DATA_DIR_FOREIGN",
       `${directory} has a cluster of its own, which cannot join another: ${orMove}`,
     );
-  // Without --join, the node would get a new internal_secret, which the other members reject.
+  // Without --join, a member that has not stored its secret would get a new one, which the others reject.
   const fitsOthers =
     join === undefined ? config.internalSecret !== "" : config.seedNodes.some(({ host }) => others.includes(host));
   if (others.length > 0 && !fitsOthers)
@@ -159,10 +167,12 @@ function directoriesOf({ dataDirs, logDir }: Config): readonly string[] {
 
 const isOutsideState = (directory: string): boolean => !directory.startsWith(`${STATE}/`);
 
-async function secretFor({ join, secretFile }: NodeFlags): Promise<string> {
-  if (join === undefined) return randomBytes(32).toString("hex");
+async function secretFor({ join, secretFile }: NodeFlags, dataDirectory: string): Promise<string> {
+  // A node that has stored a secret does not start with another one.
+  if (join === undefined)
+    return (await readClusterSecret(createDisk(), dataDirectory)) || newClusterSecret(systemRandom);
   if (secretFile === undefined && !hasTerminal()) throw invalid("cannot prompt without a terminal: use --secret-file");
-  const question = `internal_secret from ${ENGINE_FILE} on ${join}: `;
+  const question = `the secret that secret.sh prints on ${join}: `;
   const answer = secretFile === undefined ? await askSecret(question) : readPasswordFile(secretFile);
   return answer.trim().replace(/^internal_secret=/, "");
 }
@@ -253,7 +263,7 @@ function uninstall(): void {
   for (const name of ["directories", "disks", "ports"]) setDropIn(UNIT, name);
 }
 
-/** Warns if other machines cannot connect, or if anyone can. */
+/** Warns if other machines cannot connect or log in. */
 async function warnOfAccess(
   { clusterRpcIp: host, clusterRpcPort: port, tls }: Config,
   dataDirectory: string,
@@ -264,7 +274,9 @@ async function warnOfAccess(
   if (!hasOldUsers || tls === "required") return;
   try {
     await (await connect({ addresses: [{ host, port }] })).close();
-    say(`warning: root has no password. Set one with: set-root-password.sh --data ${dataDirectory}`);
+    say(
+      `warning: root has no password, so other machines cannot log in as root. Set one with: set-root-password.sh --data ${dataDirectory}`,
+    );
   } catch (error) {
     if (!hasCode(error, "UNAUTHENTICATED")) throw error;
   }

@@ -22,11 +22,28 @@ export interface LivenessReport {
   readonly drains: boolean;
   /** The sender's unfit replicas, each with the sum of its `UnfitReason` values. Absent if all are fit. */
   readonly unfitReasons?: ReadonlyMap<GroupNumber, number>;
-  /** The sender's max_series, if it has reached that limit. */
-  readonly reachedMaxSeries?: number | undefined;
+  /** Present if the sender has reached max_series. */
+  readonly seriesLimit?: SeriesLimitReport | undefined;
+  /** The tenant whose inserts the sender rejects, to leave the rest of its disk to the others. */
+  readonly diskTenant?: TenantBytes | undefined;
   readonly links?: LinkReport | undefined;
   readonly speed?: SpeedReport | undefined;
   readonly time?: TimeReport | undefined;
+}
+
+/** Says whose new series a node rejects. */
+export interface SeriesLimitReport {
+  readonly maxSeries: number;
+  /** The largest of the rejected tenants, largest first. */
+  readonly tenants: readonly { readonly tenant: string; readonly series: number }[];
+  /** False if the node rejects the new series of all tenants, as release 0.6.0 does. */
+  readonly acceptsOthers: boolean;
+}
+
+/** The size of a tenant's data on one node. */
+export interface TenantBytes {
+  readonly tenant: string;
+  readonly bytes: number;
 }
 
 /** A node's trusted time; see `ClusterTime`. */

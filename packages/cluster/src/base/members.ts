@@ -58,6 +58,8 @@ export interface FormationRecord {
   readonly formedAtVersion?: number | undefined;
   /** Set if the cluster was restored from a backup. `formedAtVersion` is then that of the original cluster. */
   readonly restored?: Restored;
+  /** The newest cluster version that the first seed of a restored cluster supported. Absent before version 7. */
+  readonly restoredAtVersion?: number;
 }
 
 /** The state that a new cluster inherits from a backup. */

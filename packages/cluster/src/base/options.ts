@@ -66,7 +66,9 @@ export interface ClusterOptions {
   /** Configuration keys that must have the same value on every node, as text. */
   readonly agreement: Readonly<Record<string, string>>;
   readonly internalSecret: string;
-  /** For the node's status only; the `Net` interface implements TLS. */
+  /** An absolute path. */
+  readonly internalSecretFile?: string | undefined;
+  /** The `Net` interface implements TLS. */
   readonly tls?: NodeSettings["tls"];
   readonly replicas: number;
   /** Replaces `replicas` when the cluster forms. A single node begins with one, and keeps reporting its setting. */

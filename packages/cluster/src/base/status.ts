@@ -2,7 +2,7 @@ import type { Address, EndpointName, GroupNumber, NodeId } from "@ringtide/commo
 import type { StateDigest } from "@ringtide/engine";
 import type { ChangeFeedPosition, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { BlockCause, GroupPort } from "./group-port.ts";
-import type { DiskLevel } from "./liveness-report.ts";
+import type { DiskLevel, SeriesLimitReport, TenantBytes } from "./liveness-report.ts";
 import type { ProgressNote } from "./progress.ts";
 
 /** A node's report on its replica of one group. */
@@ -120,13 +120,29 @@ export interface NodeSettings {
   readonly replicas: number;
   /** The host to which the node's ports are bound. */
   readonly bindHost: string;
-  /** internal_secret is set. */
+  /** The secret in use is not empty. */
   readonly hasSecret: boolean;
   /** The node's TLS mode. Absent if its release predates TLS support. */
   readonly tls?: "off" | "optional" | "required";
   readonly diskStallLimitMs: number;
   readonly diskLowWaterBytes: number;
   readonly snapshotBytesPerSecond: number;
+}
+
+/** How a node authenticates the other nodes. */
+export interface SecretStatus {
+  /** The id of the secret with which the node calls. Absent while it uses the protocol of 0.6.0. */
+  readonly id?: string | undefined;
+  /** The node accepts the protocol of 0.6.0. */
+  readonly isOpen: boolean;
+  /** The secret in use is empty. Unless the node is open, it then admits only its own machine. */
+  readonly isEmpty: boolean;
+  /** The secret in use is not empty, but would be refused as a new one. */
+  readonly isWeak: boolean;
+  /** The current step of a rotation or of the upgrade. Only the meta leader tells `switch` from `retire`. */
+  readonly step?: "distribute" | "switch" | "retire" | undefined;
+  /** The members that delay the step. Only the meta leader reports them. */
+  readonly waitingFor?: readonly NodeId[] | undefined;
 }
 
 /** The addresses of a node's open ports. */
@@ -157,7 +173,19 @@ export interface EndpointsStatus {
   readonly certificates?: CertificatesStatus | undefined;
   /** Absent if the system does not report its limit, and before 0.6. */
   readonly openFiles?: OpenFilesStatus | undefined;
+  /** Absent until the node serves clients, and before 0.7. */
+  readonly otherMachines?: OtherMachinesStatus | undefined;
 }
+
+/** How a node treats other machines while root has no password. */
+export type OtherMachinesStatus =
+  | { readonly are: "admitted" | "refused" }
+  | {
+      readonly are: "admittedUntilUpgrade";
+      /** The most recent ones, each with its host and port. */
+      readonly clients: readonly string[];
+      readonly hasUnlisted: boolean;
+    };
 
 interface CertificatesStatus {
   /** The node's certificate, and then its issuers. */
@@ -228,6 +256,8 @@ export interface SeriesStatus {
   readonly limit: number;
   /** Present only near the limit. */
   readonly mostValues?: MostValues;
+  /** Present at the limit. Release 0.6.0 omits it, and rejects all tenants. */
+  readonly rejected?: Omit<SeriesLimitReport, "maxSeries">;
 }
 
 /** One of a node's data directories. The sizes are those of its file system, and null if unknown. */
@@ -331,6 +361,8 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   readonly diskLevel: number;
   /** The free space on the fullest of the data and log file systems, or null if unknown. */
   readonly diskFreeBytes: number | null;
+  /** The tenant whose inserts the node rejects, to leave the rest of its disk to the others. */
+  readonly diskTenant?: TenantBytes | undefined;
   /** The size of the node's log, for all groups together. */
   readonly logBytes?: number;
   /** The node's wall clock time, in milliseconds since 1970. */
@@ -345,6 +377,8 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   /** Set while the node transfers its leaderships because it is much slower than the others. */
   readonly slow?: Slowness;
   readonly settings?: NodeSettings;
+  /** Absent before 0.7. */
+  readonly secret?: SecretStatus;
   readonly series?: SeriesStatus;
   readonly doors?: EndpointAddresses;
   /** The address of the IoTDB port. */

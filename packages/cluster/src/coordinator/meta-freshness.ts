@@ -16,6 +16,8 @@ interface MetaFreshnessParts {
 const AWAY_MS = 1000;
 /** Long enough for an election, and shorter than clients' timeouts. */
 const CATCH_UP_MS = 4000;
+/** A pause or partition of this length counts like a restart. Elections and short outages must not lock clients out. */
+const LONG_ABSENCE_MS = 30_000;
 
 /**
  * Tracks whether this node may have missed meta state changes because it has just started, was paused or was
@@ -32,12 +34,23 @@ export class MetaFreshness {
   /** The last absence after which catching up succeeded, and the last after which it failed. */
   #caughtUp = 0;
   #failed = 0;
+  /** The last absence that was a start or was long. */
+  #longAbsence = 1;
+  /** When this node last ran and heard a majority. */
+  #lastPresentMs: number;
   #attempt: { readonly absence: number; readonly done: Promise<void> } | undefined;
 
   constructor(parts: MetaFreshnessParts) {
     this.#parts = parts;
     this.#awayMs = Math.max(AWAY_MS, SILENT_HEARTBEATS * parts.options.heartbeatMs);
     this.#lastRunMs = parts.clock.monotonicMs();
+    this.#lastPresentMs = this.#lastRunMs;
+  }
+
+  /** True if the meta leader has confirmed this node's state since its start, and since its last long absence. */
+  get isConfirmed(): boolean {
+    this.#noticePause();
+    return this.#caughtUp >= this.#longAbsence;
   }
 
   /** Whether this node hears a majority of the meta group's voters. */
@@ -49,7 +62,8 @@ export class MetaFreshness {
 
   tick(): void {
     this.#noticePause();
-    if (!this.hearsMajority) this.#absences++;
+    if (this.hearsMajority) this.#lastPresentMs = this.#lastRunMs;
+    else this.#absences++;
   }
 
   /** Returns the catch-up that a write or login must wait for, or undefined, which is the usual case. Never rejects. */
@@ -67,6 +81,9 @@ export class MetaFreshness {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs - this.#lastRunMs >= this.#awayMs) this.#absences++;
     this.#lastRunMs = nowMs;
+    if (nowMs - this.#lastPresentMs < Math.max(LONG_ABSENCE_MS, this.#awayMs)) return;
+    this.#longAbsence = ++this.#absences;
+    this.#lastPresentMs = nowMs;
   }
 
   async #catchUp(): Promise<void> {

@@ -44,6 +44,7 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/l
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { DiskSpace, type SpaceUse } from "../health/disk-watch.ts";
+import type { FullNode } from "../health/node-series.ts";
 import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { DataMachine } from "./data-machine.ts";
@@ -90,7 +91,7 @@ export interface Replica extends OpenedStorage {
 }
 
 export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace"> {
-  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull">;
+  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull" | "livenessOf">;
   readonly shares: GroupShares;
   readonly machine: DataMachine;
   /** The replica's files and records while its storage is closed. */
@@ -112,7 +113,7 @@ export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "
   readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly createsSeries: boolean;
   /** See `Expiry.deletableSeries`. */
-  readonly expiredSeries: (isFull: boolean) => ReturnType<SeriesExpiryParts["expired"]>;
+  readonly expiredSeries: (fullNodes: readonly FullNode[]) => ReturnType<SeriesExpiryParts["expired"]>;
   readonly confirmMeta: LeaderWritesParts["confirmMeta"];
   readonly catchUpMeta: () => Promise<unknown>;
   readonly metaFreshness: { pending(): Promise<void> | undefined };
@@ -185,6 +186,7 @@ export class DataGroup implements GroupReplica {
     });
     this.#writes = new LeaderWrites({
       ...parts,
+      diskSpace: this.#diskSpace,
       storage: () => this.storage,
       requireLeader: () => this.#requireLeader(),
     });
@@ -193,7 +195,7 @@ export class DataGroup implements GroupReplica {
       group: raft.group,
       intervalMs: policy.expiryIntervalMs,
       storage: () => this.storage,
-      expired: () => parts.expiredSeries(parts.series.firstFull(raft.status().peers) !== undefined),
+      expired: () => parts.expiredSeries(parts.series.fullNodes(raft.status().peers)),
       flush: () => this.#files.flushToFile(),
       remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
     });

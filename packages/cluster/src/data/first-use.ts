@@ -17,11 +17,15 @@ export interface KnownTemplates {
 const MAX_SERIES = 2000;
 
 /** Returns the devices of an insert that have a template set on or above them. */
-export function templatesOf({ rows, spans }: CheckedWrite, templates: KnownTemplates): ReadonlyMap<string, Template> {
+export function templatesOf(
+  { rows, spans }: CheckedWrite,
+  templates: KnownTemplates,
+  isIncluded: (device: string) => boolean = () => true,
+): ReadonlyMap<string, Template> {
   const found = new Map<string, Template>();
   for (const { device } of rows ?? spans) {
     const template = found.get(device) ?? templates.setOn(device)?.template;
-    if (template !== undefined) found.set(device, template);
+    if (template !== undefined && isIncluded(device)) found.set(device, template);
   }
   return found;
 }

@@ -6,6 +6,7 @@ import {
   PathPattern,
   RingtideError,
   splitSeries,
+  tenantOf,
   yieldTurn,
 } from "@ringtide/common";
 import {
@@ -34,6 +35,7 @@ import type { Applied, GroupRequest } from "../base/request.ts";
 import type { GroupWidening } from "../base/widening.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import type { DiskSpace } from "../health/disk-watch.ts";
 import type { NodeSeries } from "../health/node-series.ts";
 import { removeEmptiedDevices } from "./emptied-devices.ts";
 import { type FilterOptions, withChosenSeries } from "./filtered-deletions.ts";
@@ -44,7 +46,7 @@ import type { RestoreRequest } from "./restore-request.ts";
 import { type RestoreHost, RestoringWrite } from "./restoring-write.ts";
 import { deleteUnchangedRows } from "./row-deletions.ts";
 import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts";
-import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
+import { MAX_SERIES_ID, newSeriesOf, SeriesLimits } from "./series-limit.ts";
 import { siftInserts } from "./shared-inserts.ts";
 import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 import { WideningWrite } from "./widening-write.ts";
@@ -55,7 +57,8 @@ export interface LeaderWritesParts extends SyncedWritesParts {
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
   readonly metaState: SyncedWritesParts["metaState"] & RestoreHost["metaState"] & {};
   readonly confirmMeta: RestoreHost["confirmMeta"];
-  readonly series: Pick<NodeSeries, "firstFull" | "mostValues">;
+  readonly series: Pick<NodeSeries, "fullNodes" | "mostValues">;
+  readonly diskSpace: Pick<DiskSpace, "tenantRefusals">;
   /** Creates the missing series, in whichever groups they belong to. */
   readonly ensureSeries: (series: readonly SeriesDefinition[]) => Promise<unknown>;
   /** False if only CREATE statements create series. */
@@ -103,17 +106,15 @@ export class LeaderWrites {
     const { clock, metaState, storage } = this.#parts;
     const status = this.#requireLeader();
     const { term } = status;
-    let isFull = this.#isFull(status);
-    if (isFull && (checked.rows !== undefined || checked.creates.size > 0)) {
-      await this.#refuseNewSeries(request.payload, checked, new Deadline(clock, timeoutMs));
-      isFull = this.#isFull(this.#requireLeader());
-    }
+    this.#requireDiskShare(checked, status);
+    let limits = this.#seriesLimits(status);
+    if (limits !== undefined && (checked.rows !== undefined || checked.creates.size > 0))
+      limits = await this.#refuseNewSeries(request.payload, checked, limits, new Deadline(clock, timeoutMs));
     const synced = this.#synced.commandOf(request.payload, checked);
     if (synced !== undefined && !this.#isRepeat(checked))
       return this.#synced.propose(request.payload, synced, checked, this.#logOf(term, request), timeoutMs);
-    // An import from another cluster carries its own series. In a full group, a later insert activates the template.
-    const heedsTemplates =
-      !isFull && !metaState.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
+    // An import from another cluster carries its own series.
+    const heedsTemplates = !metaState.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
     const deadline = new Deadline(clock, timeoutMs);
     let write = checked;
@@ -126,7 +127,7 @@ export class LeaderWrites {
     if (heedsTemplates && growingDevices(write, storage().schema).size > 0) await this.#parts.catchUpMeta();
     const owners = heedsTemplates ? new Set<string>() : undefined;
     for (;;) {
-      const forTemplate = owners && this.#templateWait(write, owners);
+      const forTemplate = owners && this.#templateWait(write, owners, limits);
       const wait = forTemplate ?? (write.rows && this.#nextWait(write, earlier, now));
       if (wait === undefined && write.rows === undefined) return this.#append(request, write, deadline.leftMs);
       if (wait === undefined) return this.#appendRows(request, write, now, deadline.leftMs);
@@ -173,8 +174,10 @@ export class LeaderWrites {
     const log = this.ownLog();
     const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
       const write = await inTurns(clock, storage().check(payload, false));
-      if (write.creates.size > 0 && this.#isFull(this.#requireLeader()))
-        await this.#refuseNewSeries(payload, write, deadline);
+      const status = this.#requireLeader();
+      this.#requireDiskShare(write, status);
+      const limits = this.#seriesLimits(status);
+      if (limits !== undefined && write.creates.size > 0) await this.#refuseNewSeries(payload, write, limits, deadline);
       return write;
     };
     const widen = (paths: readonly string[]): Promise<Applied> =>
@@ -219,14 +222,31 @@ export class LeaderWrites {
     };
   }
 
-  /** True if the group may get no new series. */
-  #isFull({ peers }: RaftStatus): boolean {
-    const { series, storage } = this.#parts;
-    return series.firstFull(peers) !== undefined || storage().schema.nextSeriesId >= MAX_SERIES_ID;
+  /** Throws DISK_FULL if the write adds rows to a tenant that has used up its share of the disks. */
+  #requireDiskShare(write: CheckedWrite, { configuration }: RaftStatus): void {
+    const refusals = this.#parts.diskSpace.tenantRefusals(configuration.voters);
+    if (refusals === undefined || this.#isRepeat(write)) return;
+    for (const { device } of write.rows ?? write.spans) {
+      const refusal = refusals.get(tenantOf(device));
+      if (refusal !== undefined) throw refusal();
+    }
   }
 
-  /** Throws SERIES_LIMIT if the write would create a series. */
-  async #refuseNewSeries(payload: Uint8Array, checked: CheckedWrite, deadline: Deadline): Promise<void> {
+  /** Undefined if every tenant may create series in the group. */
+  #seriesLimits({ peers }: RaftStatus): SeriesLimits | undefined {
+    const { series, storage } = this.#parts;
+    const fullNodes = series.fullNodes(peers);
+    const hasUsedUpIds = storage().schema.nextSeriesId >= MAX_SERIES_ID;
+    return fullNodes.length > 0 || hasUsedUpIds ? new SeriesLimits(fullNodes, hasUsedUpIds) : undefined;
+  }
+
+  /** Throws SERIES_LIMIT if the write would create a series that is rejected. Returns the limits that it has passed. */
+  async #refuseNewSeries(
+    payload: Uint8Array,
+    checked: CheckedWrite,
+    before: SeriesLimits,
+    deadline: Deadline,
+  ): Promise<SeriesLimits | undefined> {
     const { clock, metaState, storage, series, createsSeries, raft } = this.#parts;
     // Without automatic creation, PATH_NOT_FOUND is the better error. Only a template could add the series.
     if (
@@ -235,18 +255,20 @@ export class LeaderWrites {
       !isImport(payload) &&
       templatesOf(checked, metaState.templates).size === 0
     )
-      return;
-    if ((await inTurns(clock, newSeriesOf(payload, storage()))).length === 0) return;
+      return before;
+    if ((await inTurns(clock, newSeriesOf(payload, storage(), before))).length === 0) return before;
     const storageGroupOf = (path: string) => metaState.storageGroupOf(path);
     const most = await series.mostValues(storageGroupOf);
     // An entry in the log may create the series, delete others, or be an earlier attempt of this write.
     await this.#drain(this.#requireLeader().term, deadline);
-    const newSeries = await inTurns(clock, newSeriesOf(payload, storage()));
-    const status = this.#requireLeader();
-    if (newSeries[0] === undefined || this.#isRepeat(checked) || !this.#isFull(status)) return;
-    const full = series.firstFull(status.peers);
-    const reason = full ? fullNodeReason(full, most, storageGroupOf(newSeries[0][0])) : usedUpIdsReason(raft.group);
-    throw seriesLimitError(newSeries, reason, full);
+    const limits = this.#seriesLimits(this.#requireLeader());
+    if (limits === undefined) return undefined;
+    const newSeries = await inTurns(clock, newSeriesOf(payload, storage(), limits));
+    this.#requireLeader();
+    if (newSeries[0] === undefined || this.#isRepeat(checked)) return limits;
+    // The writer may lack the privilege to see the names in other storage groups.
+    const ownMost = most?.storageGroup === storageGroupOf(newSeries[0][0]) ? most : undefined;
+    throw limits.errorFor(newSeries, raft.group, ownMost);
   }
 
   /**
@@ -260,10 +282,12 @@ export class LeaderWrites {
     const noneTaken = () => ({ index: appliedIndex, affected: 0, declined: Array.from(inserts.keys()) });
     // After the deletion, an id may be unknown, and a series that exists now may need a template or the series limit.
     if (this.#changes.hasDeletion(appliedIndex)) return noneTaken();
-    const mayCreate = createsSeries && metaState.templates.isEmpty && !schema.hasAliases && !this.#isFull(status);
+    const mayCreate = createsSeries && metaState.templates.isEmpty && !schema.hasAliases;
     const { taken, places, ...effects } = siftInserts(inserts, {
       schema,
       templates: createsSeries && !metaState.templates.isEmpty ? metaState.templates : undefined,
+      seriesLimits: this.#seriesLimits(status),
+      tenantsWithoutSpace: this.#parts.diskSpace.tenantRefusals(status.configuration.voters),
       check: mayCreate ? (payload) => this.#checkNow(payload) : undefined,
     });
     if (taken.length === 0) return noneTaken();
@@ -283,10 +307,11 @@ export class LeaderWrites {
   }
 
   /** Returns the next step needed before the insert's devices have their template series, if any. */
-  #templateWait(write: CheckedWrite, ownersDone: Set<string>): Wait | undefined {
+  #templateWait(write: CheckedWrite, ownersDone: Set<string>, limits: SeriesLimits | undefined): Wait | undefined {
     const { leaderReady, lastIndex } = this.#requireLeader();
     const { metaState, createsSeries } = this.#parts;
-    const devices = templatesOf(write, metaState.templates);
+    // For a tenant at its limit, a later insert activates the template.
+    const devices = templatesOf(write, metaState.templates, (device) => limits?.rejects(device) !== true);
     if (devices.size === 0) return undefined;
     if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
     // A late retry must not reactivate a template that has been deactivated since.

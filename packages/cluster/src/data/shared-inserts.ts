@@ -1,4 +1,4 @@
-import { asRingtideError, RingtideError } from "@ringtide/common";
+import { asRingtideError, RingtideError, tenantOf } from "@ringtide/common";
 import {
   type BatchInsert,
   type CheckedWrite,
@@ -11,6 +11,7 @@ import {
 import { RowBatch } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 import type { Effects } from "./schema-changes.ts";
+import type { SeriesLimits } from "./series-limit.ts";
 
 /** New series are validated without yielding. An insert with more such rows is declined, and validated in steps. */
 const MAX_NEW_ROWS = 2000;
@@ -19,7 +20,9 @@ interface SiftRules {
   readonly schema: OwnSchema;
   /** The templates that an insert would activate, if it can. */
   readonly templates: KnownTemplates | undefined;
-  /** Validates an insert with new series. Undefined if such an insert needs a template, an alias or the series limit. */
+  readonly seriesLimits: SeriesLimits | undefined;
+  readonly tenantsWithoutSpace: { has(tenant: string): boolean } | undefined;
+  /** Validates an insert with new series. Undefined if such an insert needs a template or an alias. */
   readonly check: ((payload: Uint8Array) => CheckedWrite) | undefined;
 }
 
@@ -42,9 +45,11 @@ export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): 
   const taken: BatchInsert<string | number>[] = [];
   const places: number[] = [];
   const creates = new Set<string>();
+  const { tenantsWithoutSpace } = rules;
   for (const [place, insert] of inserts.entries()) {
     const { batch } = insert;
     if (batch.devices.some((device) => activatesTemplate(device, rules))) continue;
+    if (tenantsWithoutSpace && batch.devices.some((device) => tenantsWithoutSpace.has(tenantOf(device)))) continue;
     const newRows: number[] = [];
     const devices = batch.devices.map((path, row) => {
       const id = rules.schema.rowTargets.deviceIdOf(path, batch.layoutAt(row));
@@ -68,8 +73,9 @@ function activatesTemplate(device: string, { templates, schema }: SiftRules): bo
 }
 
 /** Returns the devices that get new series, or undefined if the insert must be sent alone, which reports its error. */
-function createdBy(batch: RowBatch, { check }: SiftRules): Iterable<string> | undefined {
+function createdBy(batch: RowBatch, { check, seriesLimits }: SiftRules): Iterable<string> | undefined {
   if (check === undefined || batch.rows > MAX_NEW_ROWS) return undefined;
+  if (seriesLimits !== undefined && batch.devices.some((device) => seriesLimits.rejects(device))) return undefined;
   try {
     return check(encodeCommand(undefined, { kind: "insertBatch", batch })).creates;
   } catch (error) {

@@ -14,6 +14,7 @@ import {
   utf8Text,
 } from "@ringtide/common";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
+import { deleteSecrets } from "./secret-file.ts";
 
 /**
  * The content of `identity.json`. The node UUID is created at the first start and never changes, so a wiped directory
@@ -36,6 +37,11 @@ export interface Identity {
   readonly isFenceConfirmed?: true;
   /** The UUIDs of the nodes that this node has fenced. Ids would not do: a forced meta group can assign one again. */
   readonly fenced?: readonly string[];
+  /**
+   * The directory has a secret file, which is `open` while it accepts the protocol of 0.6.0. This tells a lost file from
+   * a directory of that release.
+   */
+  readonly secret?: "open" | "closed" | undefined;
   /**
    * The log and the key-value store have been created. From then on, the node needs both to honor its votes and
    * acknowledgments.
@@ -128,7 +134,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     );
   if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} has no nodeUuid`);
   const formation = identity.formation === undefined ? undefined : checkFormation(identity.formation, path);
-  const { nodeUuid, known, replicas, disks, isRemoved, isFenced, isFenceConfirmed, fenced } = identity;
+  const { nodeUuid, known, replicas, disks, isRemoved, isFenced, isFenceConfirmed, fenced, secret } = identity;
   return {
     format: 1,
     nodeUuid,
@@ -141,6 +147,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     ...(isFenced === true && { isFenced }),
     ...(isFenceConfirmed === true && { isFenceConfirmed }),
     ...(fenced !== undefined && { fenced }),
+    ...(secret !== undefined && { secret }),
   };
 }
 
@@ -201,11 +208,20 @@ export class IdentityFile {
     return this.#update(({ isRemoved: _isRemoved, isFenced: _isFenced, ...others }) => others);
   }
 
+  /** Returns true if the node will never run again. A fence that no member has confirmed may still be lifted. */
+  async deleteSecretsIfRemoved(): Promise<boolean> {
+    const { isRemoved, isFenced, isFenceConfirmed } = this.#now;
+    if (!isRemoved || (isFenced && !isFenceConfirmed)) return false;
+    await deleteSecrets(this.#disk, this.#directory);
+    return true;
+  }
+
   #update(change: (now: Identity) => Identity): Promise<void> {
     return this.#changes.run(async () => {
       const changed = change(this.#now);
       await saveIdentity(this.#disk, this.#directory, changed);
       this.#now = changed;
+      await this.deleteSecretsIfRemoved();
     });
   }
 }

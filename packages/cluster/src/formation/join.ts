@@ -3,6 +3,7 @@ import {
   type Clock,
   Deadline,
   hasCode,
+  type KeyProblem,
   type Logger,
   type Net,
   type NodeId,
@@ -11,11 +12,15 @@ import {
   randomBelow,
   sleep,
 } from "@ringtide/common";
-import { decodeMessage, encodeMessage, JoinRequest, JsonText, lacksMethod } from "@ringtide/proto";
+import { decodeMessage, encodeMessage, JoinRequest, JsonText, lacksMethod, Nothing } from "@ringtide/proto";
 import { addressText, type FormationRecord, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { checkFormation, checkKnownMembers, type KnownMembers } from "./identity.ts";
+import type { Keyring } from "./keyring.ts";
 import { requireSupportedRelease } from "./older-release.ts";
+import { holdsUpgrade, keyProblemOf, memberRefusal } from "./open-keyring.ts";
+import { parseSecrets } from "./secret-file.ts";
+import { isWeak, type Secrets } from "./secrets.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 /** The data that a node needs to start as a member of a running cluster. Sent as JSON. */
@@ -25,6 +30,8 @@ export interface JoinResponse {
   readonly known: KnownMembers;
   /** The generations that the member knows, by node UUID. */
   readonly ages?: Readonly<Record<string, number>>;
+  /** Absent if the connection is not encrypted, or the member runs 0.6.0. */
+  readonly secrets?: Secrets | undefined;
 }
 
 export interface JoinOptions {
@@ -39,7 +46,10 @@ export interface JoinOptions {
   readonly node?: NodeId | undefined;
   /** The UUID of that member, if this node has a stale copy of its directory. */
   readonly replacedUuid?: string | undefined;
-  readonly heldVersion?: number | undefined;
+  readonly heldVersion?: ClusterOptions["heldVersion"];
+  readonly internalSecret: string;
+  readonly tls?: ClusterOptions["tls"];
+  readonly keyring: Keyring;
   readonly net: Net;
   readonly clock: Clock;
   readonly random: Random;
@@ -61,7 +71,7 @@ export function joinCluster(options: JoinOptions): Promise<JoinResponse> {
     const source = `response of ${addressText(seed)}`;
     checkFormation(answer.formation, source);
     checkKnownMembers(answer.known, source);
-    return answer;
+    return { ...answer, secrets: answer.secrets && parseSecrets(answer.secrets, source) };
   });
 }
 
@@ -86,13 +96,21 @@ async function askSeeds<Answer>(
   let deadline = new Deadline(clock, MAX_WAIT_MS);
   // A member's reason says more than the silence of the seed that happens to be asked last.
   let refusal: RingtideError | undefined;
+  const olderSeeds = new Set<NodeAddresses>();
   const start = randomBelow(random, seeds.length);
   for (let attempt = 0; ; attempt++) {
     const seed = seeds[(start + attempt) % seeds.length] as NodeAddresses;
     try {
+      await chooseProtocol(seed, options);
       return await askOne(seed);
     } catch (error) {
       signal.throwIfAborted();
+      const problem = keyProblemOf(error);
+      if (problem !== undefined) {
+        refusal = memberRefusal(addressText(seed), problem, options.keyring.configured);
+        // During an upgrade, another seed may already know keys.
+        if (problem === "refused" || olderSeeds.add(seed).size === seeds.length) throw refusal;
+      }
       const known = asRingtideError(error);
       const { code, message, details } = known;
       const unresolved = known.spec.retryable ? ((await options.unresolvedOf?.(seeds)) ?? []) : [];
@@ -114,6 +132,34 @@ async function askSeeds<Answer>(
   }
 }
 
+/**
+ * A node uses the protocol of 0.6.0 only if it has no secret to give away, if certificates protect a weak one, or if
+ * its operator has asked for that release with hold_upgrade_at. Even then it prefers a key.
+ */
+async function chooseProtocol(seed: NodeAddresses, options: JoinOptions): Promise<void> {
+  const { keyring, internalSecret } = options;
+  keyring.joinWith("key");
+  const needsCertificate = options.tls === "required" && isWeak(keyring.configured);
+  if (keyring.configured !== "" && !needsCertificate && !holdsUpgrade(options)) return;
+  const problem = await keyProblemAt(seed, options);
+  // An open member accepts the key of its internal_secret, unless that is weak and it requires certificates.
+  if (problem === "unsupported" || (problem === "refused" && isWeak(internalSecret))) keyring.joinWith("old");
+}
+
+/** Other failures count as no problem, because the request that follows reports them. */
+async function keyProblemAt(seed: NodeAddresses, { net, signal }: JoinOptions): Promise<KeyProblem | undefined> {
+  const connection = connectMeta(net, seed);
+  try {
+    await connection.unary("Ping", encodeMessage(Nothing, {}), { timeoutMs: ASK_TIMEOUT_MS, signal });
+    return undefined;
+  } catch (error) {
+    // With tls=required, 0.6.0 closes the connection and does not say why.
+    return asRingtideError(error).details["isCutOff"] === true ? "unsupported" : keyProblemOf(error);
+  } finally {
+    connection.close();
+  }
+}
+
 /** Returns the JSON text of the response. */
 async function ask(
   seed: NodeAddresses,
@@ -121,7 +167,7 @@ async function ask(
   { isTrial }: { readonly isTrial: boolean },
 ): Promise<string> {
   const { self, selfAddresses, location, replace, net, signal } = options;
-  const connection = connectMeta(net, seed, self);
+  const connection = connectMeta(net, seed);
   try {
     await requireSupportedRelease(connection, seed);
     const request = encodeMessage(JoinRequest, {

@@ -1,11 +1,14 @@
-import { asRingtideError, hasCode, type NodeId, RingtideError } from "@ringtide/common";
+import { asRingtideError, hasCode, type Net, type NodeId, RingtideError } from "@ringtide/common";
 import { decodeMessage, encodeMessage, HelloMessage, type Init } from "@ringtide/proto";
 import { isFencedError, type RemovalEvidence } from "../base/fenced.ts";
 import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { Generations } from "./generations.ts";
 import { type Identity, isFencedIn, membersIn } from "./identity.ts";
+import type { Keyring } from "./keyring.ts";
 import { requireSupportedRelease } from "./older-release.ts";
+import { keyProblemOf, memberRefusal, unknownSecret } from "./open-keyring.ts";
+import { accepts, knows, peerKeyOf } from "./secrets.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 const HELLO_TIMEOUT_MS = 1000;
@@ -18,14 +21,14 @@ type HelloOptions = Pick<Init<HelloMessage>, "age" | "missingDirectory" | "asksM
 /** Returns the response, or the error. */
 async function sendHello(
   address: NodeAddresses,
-  { clusterName, internalSecret, ports }: ClusterOptions,
+  { clusterName, ports }: ClusterOptions,
   { nodeUuid, formation }: Identity,
   { timeoutMs = HELLO_TIMEOUT_MS, ...fields }: HelloOptions = {},
 ): Promise<HelloMessage | RingtideError> {
   // No keys to compare: members agreed on their configuration when they joined.
-  const self: SelfDescription = { nodeUuid, clusterName, internalSecret, agreement: {} };
+  const self: SelfDescription = { nodeUuid, clusterName, agreement: {} };
   const clusterUuid = formation?.clusterUuid ?? "";
-  const connection = connectMeta(ports.net, address, self);
+  const connection = connectMeta(ports.net, address);
   try {
     const request = encodeMessage(HelloMessage, { ...helloOf(self), clusterUuid, ...fields });
     const reply = await connection.unary("Hello", request, { timeoutMs });
@@ -77,7 +80,7 @@ function isOtherMember(identity: Identity, uuid: string, id: NodeId): boolean {
 
 /** See `requireSupportedRelease`. */
 export async function requireSupportedReleaseAt(address: NodeAddresses, options: ClusterOptions): Promise<void> {
-  const connection = connectMeta(options.ports.net, address, options);
+  const connection = connectMeta(options.ports.net, address);
   try {
     await requireSupportedRelease(connection, address);
   } finally {
@@ -98,7 +101,8 @@ export function possibleAddresses({ seeds }: ClusterOptions, members: readonly N
  * Loads the generations, and asks each other member once which generation it has seen of this node. Throws
  * DATA_DIR_STALE if one has seen a higher generation than the directory's. If none responds, the node starts anyway,
  * but does not vote until another member's first heartbeat settles the question. Nodes that start together therefore
- * need not wait for each other. Throws UNSUPPORTED if a member's release is too old.
+ * need not wait for each other. Throws UNSUPPORTED if a member's release is too old, and UNAUTHENTICATED if all
+ * members refuse this node's secret.
  */
 export async function currentAges(options: ClusterOptions, identity: Identity): Promise<Generations> {
   const { formation, nodeUuid } = identity;
@@ -115,7 +119,7 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   for (const { addresses } of others) skipped.delete(addressText(addresses));
   const possible = others.length === 0 ? [] : possibleAddresses(options, members);
   const asked = possible.filter((addresses) => !skipped.has(addressText(addresses)));
-  const meetings = asked.map(async (addresses): Promise<void> => {
+  const meetings = asked.map(async (addresses): Promise<HelloMessage | RingtideError> => {
     const answer = await probe(addresses, options, identity, { age: generations.own });
     if (answer instanceof RingtideError) {
       // A member that is too old does not say who it is when it refuses a fenced node.
@@ -124,12 +128,64 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
       await requireSupportedReleaseAt(addresses, options);
       generations.met(answer.heardAge);
     }
+    return answer;
   });
-  await Promise.all(meetings);
+  checkRefusals(options, await Promise.all(meetings), others);
   if (!generations.isOlderCopy) return generations;
   // Remember it, because the next start may not reach a member that knows.
   await generations.save();
   throw generations.error();
+}
+
+function hasMember(answers: readonly (HelloMessage | RingtideError)[], members: readonly NodeRecord[]): boolean {
+  return answers.some(
+    (answer) => !(answer instanceof RingtideError) && memberOf(members, answer.nodeUuid) !== undefined,
+  );
+}
+
+/** True if a node has refused the secret, and no member has accepted it. */
+function isRefused(answers: readonly (HelloMessage | RingtideError)[], members: readonly NodeRecord[]): boolean {
+  return answers.some((answer) => keyProblemOf(answer) === "refused") && !hasMember(answers, members);
+}
+
+/**
+ * A node with a retired secret cannot be told that it is removed, fenced or stale. A single refusal may come from a
+ * stranger at a member's address, and this node may then be the survivor that force-quorum needs.
+ */
+function checkRefusals(
+  { ports }: ClusterOptions,
+  answers: readonly (HelloMessage | RingtideError)[],
+  others: readonly NodeRecord[],
+): void {
+  if (!isRefused(answers, others)) return;
+  const reason =
+    "the other members refuse this node's secret. If the node was removed or fenced, delete its data directory. If that is an old copy, set internal_secret to the value that 'ringtide secret' prints on a member. If the members have moved, update seed_nodes";
+  const refusals = answers.filter((answer) => keyProblemOf(answer) === "refused").length;
+  if (refusals >= Math.max(2, others.length)) throw new RingtideError("UNAUTHENTICATED", reason);
+  ports.logger.warn(reason);
+}
+
+/**
+ * Checks secrets that may be outdated against the members. If they answer only to the configured key, the node takes
+ * that: its directory is a copy from before the upgrade or a rotation. Throws CONFIG_MISMATCH for any other unknown
+ * secret in the configuration, and UNAUTHENTICATED if they refuse a node that has lost its secret file.
+ */
+export async function checkSecrets(options: ClusterOptions, identity: Identity, keyring: Keyring): Promise<void> {
+  const { configured, secrets } = keyring;
+  const isUnknown = configured !== "" && !knows(secrets, configured);
+  if (!keyring.isLost && keyring.calling !== undefined && !isUnknown) return;
+  const others = membersIn(identity).filter(({ uuid, isLost }) => uuid !== identity.nodeUuid && isLost !== true);
+  const ask = (net: Net): Promise<(HelloMessage | RingtideError)[]> =>
+    Promise.all(
+      others.map(({ addresses }) => probe(addresses, { ...options, ports: { ...options.ports, net } }, identity)),
+    );
+  if (isRefused(await ask(options.ports.net), others)) {
+    if (keyring.isLost)
+      throw memberRefusal("this node has lost its secret file, and the cluster", "refused", configured);
+    if (hasMember(await ask(keyring.netWith(peerKeyOf(configured))), others)) return keyring.distrust();
+  }
+  // Any configured secret may replace the empty one.
+  if (isUnknown && !accepts(secrets, "")) throw unknownSecret(options);
 }
 
 /** If a start failed because a disk is not mounted, tells the other members, so that `nodetool doctor` can name it. */

@@ -19,6 +19,7 @@ import type { ClusterOptions, SeedWait } from "../base/options.ts";
 import { NEWEST_CLUSTER_VERSION } from "../base/version.ts";
 import { checkFormation } from "./identity.ts";
 import { requireSupportedRelease } from "./older-release.ts";
+import { keyProblemOf, seedRefusal } from "./open-keyring.ts";
 import type { RestorePlan } from "./restored.ts";
 
 /** The information that a node sends in its Hello. */
@@ -27,7 +28,6 @@ export interface SelfDescription {
   readonly clusterName: string;
   /** Configuration keys that must have the same value on every node, as text. */
   readonly agreement: Readonly<Record<string, string>>;
-  readonly internalSecret: string;
 }
 
 export interface FormationOptions {
@@ -67,7 +67,7 @@ interface SeedResponse {
  */
 export async function formCluster(options: FormationOptions): Promise<FormationRecord> {
   const others = options.seeds.filter((seed) => addressText(seed) !== addressText(options.selfAddresses));
-  const connections = new Map(others.map((seed) => [seed, connectMeta(options.net, seed, options.self)]));
+  const connections = new Map(others.map((seed) => [seed, connectMeta(options.net, seed)]));
   try {
     for (let round = 0; ; round++) {
       const answers = await meetAll(connections, options);
@@ -87,12 +87,12 @@ export async function formCluster(options: FormationOptions): Promise<FormationR
   }
 }
 
-export function connectMeta(net: Net, seed: NodeAddresses, self: Pick<SelfDescription, "internalSecret">): Connection {
+export function connectMeta(net: Net, seed: NodeAddresses): Connection {
   return net.connect(
     { host: seed.host, port: seed.metaPort },
     {
       service: META_SERVICE,
-      metadata: { "ringtide-secret": self.internalSecret },
+      metadata: {},
       maxMessageBytes: MAX_CONTROL_BYTES,
       connectTimeoutMs: HELLO_TIMEOUT_MS,
     },
@@ -114,6 +114,8 @@ async function meetAll(
       answers.push({ seed, hello });
     } catch (error) {
       if (options.signal.aborted) throw options.signal.reason;
+      const problem = keyProblemOf(error);
+      if (problem !== undefined) throw seedRefusal(addressText(seed), problem);
       if (hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "SHUTTING_DOWN")) return;
       throw error;
     }
@@ -211,7 +213,12 @@ function mint(options: FormationOptions, answers: readonly SeedResponse[]): Form
     slotStrategy: options.slotStrategy,
     precision: options.precision,
     formedAtVersion: NEWEST_CLUSTER_VERSION,
-    ...(plan && { replicas: plan.replicas, formedAtVersion: plan.formedAtVersion, restored: plan.restored }),
+    ...(plan && {
+      replicas: plan.replicas,
+      formedAtVersion: plan.formedAtVersion,
+      restored: plan.restored,
+      restoredAtVersion: NEWEST_CLUSTER_VERSION,
+    }),
   };
   options.logger.info("formed the cluster", { cluster: record.clusterUuid, nodes: record.members.length });
   return record;

@@ -1,5 +1,6 @@
 import {
   asRingtideError,
+  bytesText,
   type Clock,
   type Disk,
   hasCode,
@@ -13,7 +14,7 @@ import {
 } from "@ringtide/common";
 import type { RaftLog } from "@ringtide/raftlog";
 import { isInside } from "../base/group-disks.ts";
-import type { DiskLevel } from "../base/liveness-report.ts";
+import type { DiskLevel, TenantBytes } from "../base/liveness-report.ts";
 import type { Peers } from "./peers.ts";
 import { RecentDurations } from "./recent-durations.ts";
 
@@ -63,6 +64,8 @@ export class DiskWatch {
   #fullAtMs = Number.NEGATIVE_INFINITY;
   /** True for a directory that the node does not write to now. Its lack of space must not stop writes to the others. */
   isUnused: (directory: string) => boolean = () => false;
+  /** The tenant whose inserts the node rejects. `DiskShares` sets it. */
+  rejectedTenant: TenantBytes | undefined;
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
@@ -190,7 +193,7 @@ function noteFull(inner: Disk, onFull: () => void): Disk {
         truncate: (sizeBytes) => noted(file.truncate(sizeBytes)),
       });
     },
-    replaceFile: (path, content) => noted(inner.replaceFile(path, content)),
+    replaceFile: (path, content, options) => noted(inner.replaceFile(path, content, options)),
     rename: (from, to) => noted(inner.rename(from, to)),
     link: (existing, added) => noted(inner.link(existing, added)),
     mkdir: (path) => noted(inner.mkdir(path)),
@@ -204,7 +207,7 @@ interface DiskSpaceParts {
   readonly voters: () => readonly NodeId[];
   readonly diskWatch: DiskWatch;
   readonly log: LogState;
-  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull">;
+  readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull" | "livenessOf">;
 }
 
 /** What a write does to the disk: it adds rows, changes schema or settings, or helps to free space. */
@@ -243,6 +246,30 @@ export class DiskSpace {
     );
   }
 
+  /**
+   * Returns the tenants whose rows no majority of the voters accepts, each with a function that builds its error, or
+   * undefined if there is none. As with a full disk, a minority stops nobody.
+   */
+  tenantRefusals(voters: readonly NodeId[]): ReadonlyMap<string, () => RingtideError> | undefined {
+    let refusals: Map<string, () => RingtideError> | undefined;
+    for (const node of voters) {
+      const rejected = this.#rejectedTenantOf(node);
+      if (rejected === undefined) continue;
+      const accepting = voters.filter(
+        (voter) => !this.#lacksSpace(voter, "rows") && this.#rejectedTenantOf(voter)?.tenant !== rejected.tenant,
+      );
+      if (accepting.length > voters.length / 2) continue;
+      refusals ??= new Map();
+      refusals.set(rejected.tenant, () => diskShareError(node, rejected));
+    }
+    return refusals;
+  }
+
+  #rejectedTenantOf(node: NodeId): TenantBytes | undefined {
+    const { self, diskWatch, peers } = this.#parts;
+    return node === self ? diskWatch.rejectedTenant : peers.livenessOf(node)?.diskTenant;
+  }
+
   /** Returns the voters that lack space, if the others are no majority. */
   #fullMajority(use: SpaceUse): readonly NodeId[] | undefined {
     const voters = this.#parts.voters();
@@ -256,6 +283,15 @@ export class DiskSpace {
     const level = node === self ? diskWatch.level : peers.diskLevelOf(node);
     return level >= (use === "rows" ? 1 : 2);
   }
+}
+
+/** `details.tenant` tells senders that the rows of other tenants can still be written. */
+function diskShareError(node: NodeId, { tenant, bytes }: TenantBytes): RingtideError {
+  return new RingtideError(
+    "DISK_FULL",
+    `${tenant} holds ${bytesText(bytes)}, over half of the data on node ${node}, which has less than twice disk_low_water_bytes free and keeps the rest for other tenants: delete data of ${tenant}, shorten its TTL or free some space, and its inserts resume automatically`,
+    { details: { tenant, node, bytes } },
+  );
 }
 
 /** A call to a disk that has not returned yet. */
@@ -332,7 +368,7 @@ export class SyncWatch {
           writeDurably: (parts, position) => this.#sync(() => file.writeDurably(parts, position), path, true),
         });
       },
-      replaceFile: (path, content) => this.#sync(() => inner.replaceFile(path, content), path),
+      replaceFile: (path, content, options) => this.#sync(() => inner.replaceFile(path, content, options), path),
       syncDir: (path) => this.#sync(() => inner.syncDir(path), path),
     });
   }

@@ -13,7 +13,7 @@ export interface NodeHealthOptions {
   readonly metrics: Metrics;
   readonly log: Pick<RaftLog, "oldestPendingSyncMs" | "isDiskFull" | "directory">;
   readonly syncs: Pick<SyncWatch, "oldestPendingMs" | "medianSyncMs">;
-  readonly diskWatch: Pick<DiskWatch, "level" | "isLogFull">;
+  readonly diskWatch: Pick<DiskWatch, "level" | "isLogFull" | "rejectedTenant">;
   readonly tickMs: number;
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: ClusterVersion;
@@ -66,6 +66,7 @@ export class NodeHealth {
       longestTurnMs: this.#longestTurnMs,
       diskLevel: diskWatch.level,
       isLogFull: diskWatch.isLogFull(log) || undefined,
+      diskTenant: diskWatch.rejectedTenant,
       encoderVersion,
       clusterVersion,
       heldVersion: this.#options.heldVersion?.(),

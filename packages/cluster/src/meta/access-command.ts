@@ -1,6 +1,6 @@
 import { PRIVILEGES } from "@ringtide/common";
 import * as v from "valibot";
-import { fields, listOf, NAME, ofKind } from "../base/command-schema.ts";
+import { FLAG, fields, INTEGER, listOf, NAME, ofKind } from "../base/command-schema.ts";
 
 const PRIVILEGE_CHANGE = fields({
   grantee: v.picklist(["user", "role"]),
@@ -11,7 +11,7 @@ const PRIVILEGE_CHANGE = fields({
 });
 export type PrivilegeChange = v.InferOutput<typeof PRIVILEGE_CHANGE>;
 
-/** The commands that change users, roles and privileges. */
+/** The commands that change users, roles, privileges and tokens. */
 export const ACCESS_COMMAND = v.variant("kind", [
   /** A credential verifies a password without containing it. */
   ofKind("createUser", { user: NAME, credential: NAME }),
@@ -25,5 +25,19 @@ export const ACCESS_COMMAND = v.variant("kind", [
   ofKind("revokeRole", { role: NAME, user: NAME }),
   ofKind("grantPrivileges", PRIVILEGE_CHANGE.entries),
   ofKind("revokePrivileges", PRIVILEGE_CHANGE.entries),
+  /** With `salt`, it is refused unless the user still has the password with that salt. Times are cluster time. */
+  ofKind("createToken", {
+    user: NAME,
+    name: NAME,
+    hash: NAME,
+    createdMs: INTEGER,
+    expiresMs: v.exactOptional(INTEGER),
+    salt: v.exactOptional(NAME),
+  }),
+  ofKind("dropToken", { user: NAME, name: NAME }),
+  /** The logins of the web console; see `ConsoleLogin`. */
+  ofKind("createLogin", { user: NAME, salt: NAME, hash: NAME, atMs: INTEGER, parent: v.exactOptional(NAME) }),
+  ofKind("useLogin", { hash: NAME, atMs: INTEGER, renews: FLAG }),
+  ofKind("dropLogin", { hash: NAME }),
 ]);
 export type AccessCommand = v.InferOutput<typeof ACCESS_COMMAND>;

@@ -8,11 +8,13 @@ import {
   pathOfScope,
   policyAround,
   policyOfPath,
+  saltOf,
 } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { AccessCommand, PrivilegeChange } from "./access-command.ts";
 import type { MetaPart } from "./part.ts";
 import { PathMap } from "./path-map.ts";
+import { type StoredTokens, Tokens } from "./tokens.ts";
 
 /** The superuser, which always exists. */
 export const ROOT_USER = "root";
@@ -35,7 +37,7 @@ interface User {
   readonly grants: Grants;
 }
 
-interface StoredAccess {
+interface StoredAccess extends StoredTokens {
   /** The users and roles. Absent while root is the only user and has its initial password. */
   readonly access?: StoredUsers;
 }
@@ -59,6 +61,10 @@ const ADDITIONS: ReadonlySet<AccessCommand["kind"]> = new Set([
   "createRole",
   "grantRole",
   "grantPrivileges",
+  "createToken",
+  // The login that it may evict was not withdrawn by anybody.
+  "createLogin",
+  "useLogin",
 ]);
 
 const DONE: ApplyOutcome = { ok: true, affected: 1 };
@@ -71,10 +77,11 @@ function missing(message: string): ApplyOutcome {
   return { ok: false, code: "ACCESS_NOT_FOUND", message };
 }
 
-/** Users, roles and their privileges. */
+/** Users, roles, their privileges and their tokens. */
 export class Access implements MetaPart<AccessCommand, StoredAccess> {
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Grants>();
+  readonly #tokens = new Tokens();
   #changes = 0;
   #restrictions = 0;
 
@@ -91,8 +98,9 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     this.restore({});
   }
 
-  restore({ access: stored }: StoredAccess): void {
+  restore({ access: stored, ...tokens }: StoredAccess): void {
     this.#changes++;
+    this.#tokens.restore(tokens);
     this.#users.clear();
     this.#roles.clear();
     this.#users.set(ROOT_USER, { credential: undefined, roles: new Set(), grants: new PathMap() });
@@ -112,7 +120,11 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       })),
       roles: Array.from(this.#roles, ([name, grants]) => ({ name, grants: listOf(grants) })),
     };
-    return { access };
+    return { access, ...this.#tokens.store() };
+  }
+
+  get tokens(): Pick<Tokens, "all" | "of" | "find" | "login" | "isValid"> {
+    return this.#tokens;
   }
 
   /** Increases with each change, so that callers can cache their checks. The value differs between nodes. */
@@ -254,6 +266,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       case "createUser":
         return this.#createUser(command.user, command.credential);
       case "setCredential":
+        this.#tokens.passwordChanged(command.user);
         return this.#setCredential(command.user, command.credential);
       case "renewCredential":
         if (this.credentialOf(command.user) !== command.before) return { ok: true, affected: 0 };
@@ -261,6 +274,7 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       case "dropUser":
         if (command.user === ROOT_USER)
           return { ok: false, code: "ACCESS_INVALID", message: "the user root cannot be dropped" };
+        this.#tokens.userDropped(command.user);
         return this.#users.delete(command.user) ? DONE : missing(`there is no user ${command.user}`);
       case "createRole":
         if (this.#roles.has(command.role)) return exists(`role ${command.role} already exists`);
@@ -276,7 +290,35 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       case "grantPrivileges":
       case "revokePrivileges":
         return this.#changePrivileges(command, command.kind === "grantPrivileges");
+      case "createToken": {
+        const { kind: _, salt, ...token } = command;
+        return this.#refusalOfToken(token.user, salt) ?? this.#tokens.create(token);
+      }
+      case "dropToken":
+        if (!this.#users.has(command.user)) return missing(`there is no user ${command.user}`);
+        return this.#tokens.drop(command.user, command.name);
+      case "createLogin": {
+        const { kind: _, salt, atMs, ...login } = command;
+        const refusal = this.#refusalOfToken(login.user, salt);
+        return refusal ?? this.#tokens.createLogin({ ...login, createdMs: atMs, usedMs: atMs });
+      }
+      case "useLogin":
+        return this.#tokens.useLogin(command.hash, command.atMs, command.renews === true);
+      case "dropLogin":
+        return this.#tokens.dropLogin(command.hash);
     }
+  }
+
+  /** The node that checked the user's password may not have known its newest change, which `salt` reveals. */
+  #refusalOfToken(name: string, salt: string | undefined): ApplyOutcome | undefined {
+    const user = this.#users.get(name);
+    if (user === undefined) return missing(`there is no user ${name}`);
+    if (user.credential === undefined) {
+      const message = "root needs a password before it can have tokens: run ALTER USER root SET PASSWORD '…'";
+      return { ok: false, code: "ACCESS_INVALID", message };
+    }
+    if (salt === undefined || salt === saltOf(user.credential)) return undefined;
+    return { ok: false, code: "ACCESS_INVALID", message: `user ${name} has a new password: log in again` };
   }
 
   #createUser(name: string, credential: string): ApplyOutcome {

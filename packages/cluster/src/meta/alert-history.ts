@@ -157,6 +157,17 @@ export class AlertHistory {
     if (evicted !== undefined) this.#evicted = mergeEvicted(this.#evicted, evicted);
   }
 
+  /** Gives the history of a rule to its new owner, with that of the owner's former definitions of the same name. */
+  reassign({ order, isOrphan }: Owned, user: string): void {
+    for (const entry of this.#entries) {
+      if (entry.order.name !== order.name || entry.order.user !== order.user || entry.isOrphan !== isOrphan) continue;
+      const reassigned = { ...entry.order, user };
+      entry.bytes += bytesOf(reassigned) - bytesOf(entry.order);
+      entry.order = reassigned;
+      entry.isOrphan = undefined;
+    }
+  }
+
   userDropped(user: string): void {
     for (const entry of this.#entries) if (entry.order.user === user) entry.isOrphan = true;
   }

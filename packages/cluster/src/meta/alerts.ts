@@ -162,13 +162,13 @@ function totalUsage(rules: readonly Pick<OwnedAlert, "alert">[], list: InstanceL
   };
 }
 
-/** True if storing `successors` instead of one of `rules` increases the usage of a user or the cluster beyond a limit. */
+/** True if storing `successors` instead of some of `rules` increases the usage of a user or the cluster beyond a limit. */
 export function exceedsLimits(
   rules: readonly OwnedAlert[],
-  replaced: OwnedAlert,
+  replaced: readonly OwnedAlert[],
   successors: readonly OwnedAlert[],
 ): boolean {
-  const next = [...rules.filter((rule) => rule !== replaced), ...successors];
+  const next = [...rules.filter((rule) => !replaced.includes(rule)), ...successors];
   const exceeds = (isCounted: (rule: OwnedAlert) => boolean, maxInstances: number, maxBytes: number): boolean =>
     (["episodes", "pending"] as const).some((list) => {
       const before = totalUsage(rules.filter(isCounted), list);
@@ -177,11 +177,10 @@ export function exceedsLimits(
         after.instances > Math.max(before.instances, maxInstances) || after.bytes > Math.max(before.bytes, maxBytes)
       );
     });
+  const users = [...new Set(successors.map(({ order }) => order.user))];
   return (
     exceeds(() => true, MAX_INSTANCES, MAX_BYTES) ||
-    successors.some(({ order }) =>
-      exceeds((rule) => rule.order.user === order.user, MAX_USER_INSTANCES, MAX_USER_BYTES),
-    )
+    users.some((user) => exceeds(({ order }) => order.user === user, MAX_USER_INSTANCES, MAX_USER_BYTES))
   );
 }
 

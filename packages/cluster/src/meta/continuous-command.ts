@@ -1,6 +1,6 @@
 import { MAX_CONTINUOUS_QUERIES } from "@ringtide/common";
 import * as v from "valibot";
-import { COUNT, FLAG, fields, ifValid, listOf, ofKind, TEXTS, TICKS, textUpTo } from "../base/command-schema.ts";
+import { COUNT, FLAG, fields, ifValid, listOf, NAME, ofKind, TEXTS, TICKS, textUpTo } from "../base/command-schema.ts";
 import { PROGRESS_NOTE } from "../base/progress.ts";
 import { ALERT_PAUSE } from "./alert-pauses.ts";
 import { ALERT_CHANGE } from "./alerts.ts";
@@ -53,6 +53,17 @@ const REPLACE_ALERT = ofKind("replaceAlert", {
 export type ReplaceAlertCommand = v.InferOutput<typeof REPLACE_ALERT>;
 export type ReplacedPart = ReplaceAlertCommand["part"];
 
+/** Requires the feature `reassignedQueries`. Affects all queries and rules of `from`, including its orphans. */
+const REASSIGN_QUERIES = ofKind("reassignQueries", {
+  from: NAME,
+  to: NAME,
+  /** From the credential of `to`. */
+  salt: TEXT,
+  /** The definitions for which the privileges were checked. The command fails if `from` has any other. */
+  checked: listOf(fields({ place: COUNT, created: TICKS }), MAX_CONTINUOUS_QUERIES),
+});
+export type ReassignCommand = v.InferOutput<typeof REASSIGN_QUERIES>;
+
 export const CONTINUOUS_COMMAND = v.variant("kind", [
   /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   ofKind("createContinuousQuery", { order: DEFINITION, salt: TEXT }),
@@ -75,5 +86,6 @@ export const CONTINUOUS_COMMAND = v.variant("kind", [
   ofKind("pauseAlert", { name: TEXT, created: TICKS, pause: ALERT_PAUSE }),
   /** Ends the pause of one instance, or else all pauses. Affects that many pauses. */
   ofKind("resumeAlert", { name: TEXT, created: TICKS, key: ifValid(v.string()) }),
+  REASSIGN_QUERIES,
 ]);
 export type ContinuousCommand = v.InferOutput<typeof CONTINUOUS_COMMAND>;

@@ -15,7 +15,13 @@ import {
   type StoredAlert,
   withPauses,
 } from "./alerts.ts";
-import type { Assignment, ContinuousCommand, ContinuousDefinition, ReplaceAlertCommand } from "./continuous-command.ts";
+import type {
+  Assignment,
+  ContinuousCommand,
+  ContinuousDefinition,
+  ReassignCommand,
+  ReplaceAlertCommand,
+} from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
@@ -25,7 +31,7 @@ export interface ContinuousQuery {
   /** The lowest number that was unused when the query was created. It determines the query's reserved session. */
   readonly place: number;
   readonly order: ContinuousDefinition;
-  /** The user who created the query was dropped. */
+  /** The owner of the query, `order.user`, was dropped. */
   readonly isOrphan?: true;
   /** The node that runs it, or 0 if it is unassigned. */
   readonly node: NodeId;
@@ -46,14 +52,19 @@ function isRule(query: ContinuousQuery): query is StoredRule {
   return query.alert !== undefined;
 }
 
+/** Returns the queries and rules that name the user as their owner, including orphans, but no dropped rules. */
+export function queriesOfUser(all: readonly ContinuousQuery[], user: string): readonly ContinuousQuery[] {
+  return all.filter(({ order, alert }) => order.user === user && alert?.droppedAt === undefined);
+}
+
 /** A query that was dropped with its database. */
-interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress"> {
+interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress" | "isOrphan"> {
   /** The numbers of the deletions of the database's storage groups. */
   readonly deletions: readonly number[];
 }
 
 type HasDatabase = (database: string) => boolean;
-type SupportsFeature = (feature: "alertHistory" | "alertManagement") => boolean;
+type SupportsFeature = (feature: "alertHistory" | "alertManagement" | "reassignedQueries") => boolean;
 
 interface StoredQueries {
   readonly alertHistory?: StoredHistory;
@@ -142,13 +153,53 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
         return this.#withRule(command.name, command.created, (rule) => this.#resumeRule(rule, command.key));
       case "changeAlert":
         return this.#changeRule(command.place, command.attempt, command.change);
+      case "reassignQueries":
+        return this.#reassign(command);
     }
+  }
+
+  /** Returns the refusal of DROP USER if it would stop a query or rule. The logs of earlier versions have such drops. */
+  refusalToDrop(user: string): ApplyOutcome | undefined {
+    if (!this.#supports("reassignedQueries") || user === ROOT_USER) return undefined;
+    if (queriesOfUser(this.list, user).every(({ isOrphan }) => isOrphan)) return undefined;
+    // It has no names, because the caller may not be allowed to see them.
+    const message = `user ${user} owns alerts or continuous queries: first run REASSIGN OWNED, or drop them`;
+    return { ok: false, code: "USER_OWNS_QUERIES", message };
+  }
+
+  #reassign({ from, to, salt, checked }: ReassignCommand): ApplyOutcome {
+    const owned = queriesOfUser(this.list, from);
+    if (owned.length === 0 && !this.#access.hasUser(from))
+      return { ok: false, code: "ACCESS_NOT_FOUND", message: `there is no user ${from}` };
+    const moved = owned.filter(({ isOrphan }) => from !== to || isOrphan === true);
+    const createdAt = new Map(checked.map(({ place, created }) => [place, created]));
+    if (!this.#isCurrentUser(to, salt) || moved.some(({ place, order }) => createdAt.get(place) !== order.created)) {
+      const message = `user ${to}, or the alerts and continuous queries of ${from}, changed meanwhile: repeat the statement`;
+      return { ok: false, code: "ACCESS_INVALID", message };
+    }
+    const rules = moved.filter(isRule);
+    const successors = rules.map(({ alert }) => ({ order: { user: to }, alert }));
+    if (exceedsLimits(this.rules, rules, successors)) {
+      const message = `the alerts of ${from} would exceed the limit of stored instances for user ${to}: choose another user`;
+      return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+    }
+    for (const query of moved) {
+      const { isOrphan, ...kept } = query;
+      if (isRule(query)) this.#history.reassign(query, to);
+      // An attempt that continues keeps the progress that its node has not saved yet. That of an orphan may have
+      // ended on its node, and its request numbers must not be used again.
+      const restart = isOrphan && { attempt: ++this.#lastAttempt, serial: 0 };
+      this.#set({ ...kept, order: { ...query.order, user: to }, ...restart });
+    }
+    return { ok: true, affected: moved.length };
   }
 
   /** Orphans the user's queries, so that a later user with the same name does not inherit them. */
   userDropped(user: string): void {
     for (const query of this.list) if (query.order.user === user) this.#set({ ...query, isOrphan: true });
-    this.#dropped = this.#dropped.filter(({ order }) => order.user !== user);
+    this.#dropped = this.#supports("reassignedQueries")
+      ? this.#dropped.map((query) => (query.order.user === user ? { ...query, isOrphan: true } : query))
+      : this.#dropped.filter(({ order }) => order.user !== user);
     this.#history.userDropped(user);
   }
 
@@ -175,18 +226,21 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   deletionsChanged(hasDatabase: HasDatabase, listed: Pick<ListedDeletions, "find">): void {
     const waiting: DroppedQuery[] = [];
     for (const query of this.#dropped) {
-      const { order, progress } = query;
+      const { order, progress, isOrphan } = query;
       const records = query.deletions.map((number) => listed.find(number));
       if (records.includes(undefined)) continue;
       // `#add` refuses a name that was created again since.
-      if (records.every((record) => record?.isUndone) && hasDatabase(order.database ?? "")) this.#add(order, progress);
+      if (records.every((record) => record?.isUndone) && hasDatabase(order.database ?? ""))
+        this.#add({ order, progress, ...(isOrphan && { isOrphan }) });
       else waiting.push(query);
     }
     this.#dropped = waiting;
   }
 
   #create(order: ContinuousDefinition, salt: string, alert?: StoredAlert): ApplyOutcome {
-    return this.#isCurrentUser(order.user, salt) ? this.#add(order, NO_PROGRESS, alert) : OUTDATED_USER;
+    return this.#isCurrentUser(order.user, salt)
+      ? this.#add({ order, progress: NO_PROGRESS, ...(alert && { alert }) })
+      : OUTDATED_USER;
   }
 
   #isCurrentUser(user: string, salt: string): boolean {
@@ -194,7 +248,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     return user === ROOT_USER || (credential !== undefined && saltOf(credential) === salt);
   }
 
-  #add(order: ContinuousDefinition, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
+  #add({ order, ...state }: Pick<ContinuousQuery, "order" | "progress" | "alert" | "isOrphan">): ApplyOutcome {
+    const { alert } = state;
     const { name } = order;
     if (alert !== undefined && this.#ruleNamed(name) !== undefined) {
       // The request table stores the message, so it must equal that of a released node.
@@ -212,7 +267,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
     }
     const place = this.#freePlace();
-    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress, ...(alert && { alert }) });
+    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, ...state });
     return { ok: true, affected: 1 };
   }
 
@@ -255,7 +310,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const order = withInheritance(command.order, alert);
     const successors = [{ order, alert }, ...(predecessor ? [{ order: rule.order, alert: predecessor }] : [])];
     const lacksPlace = predecessor !== undefined && this.#queries.size >= MAX_CONTINUOUS_QUERIES;
-    if (lacksPlace || exceedsLimits(this.rules, rule, successors)) {
+    if (lacksPlace || exceedsLimits(this.rules, [rule], successors)) {
       const limit = lacksPlace ? "continuous queries and alerts" : "stored instances";
       const message = `replacing alert ${name} would exceed the limit of ${limit}: keep its owner, BY TAGS, LABELS and NOTIFY, or drop it and create it again`;
       return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
@@ -394,10 +449,12 @@ export function withEarlierProgress(after: string, before: string): string {
   const state = JSON.parse(after) as StoredQueries;
   if (state.continuous === undefined) return after;
   const earlier = (JSON.parse(before) as StoredQueries).continuous?.queries ?? [];
-  const progressOf = new Map(earlier.map(({ order, progress }) => [JSON.stringify(order), progress]));
+  // A query may have been reassigned in between.
+  const keyOf = (order: ContinuousDefinition): string => JSON.stringify({ ...order, user: undefined });
+  const progressOf = new Map(earlier.map(({ order, progress }) => [keyOf(order), progress]));
   const queries = state.continuous.queries.map((query) => ({
     ...query,
-    progress: progressOf.get(JSON.stringify(query.order)) ?? NO_PROGRESS,
+    progress: progressOf.get(keyOf(query.order)) ?? NO_PROGRESS,
   }));
   return JSON.stringify({ ...state, continuous: { ...state.continuous, queries } });
 }

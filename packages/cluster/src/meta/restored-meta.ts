@@ -21,7 +21,7 @@ const ANY_CLUSTER: FormationRecord = {
 
 /**
  * A backup's meta state, as a new cluster inherits it: everything except the plan, feeds, export tasks, backup records,
- * listed deletions and read-only mode.
+ * listed deletions, console logins and read-only mode.
  *
  * Counters must continue rather than restart. A drop with a reused number would look like a retry
  * to the data groups, and a part with a reused number would create files whose names exist.
@@ -45,6 +45,7 @@ export class RestoredMeta {
         ...kept,
         isReadOnly: undefined,
         deletions: undefined,
+        consoleLogins: undefined,
         ...(withoutTtl && { ttls: [] }),
         index: 1,
       };

@@ -346,9 +346,14 @@ export class MetaState {
     const parts: AnyParts = this.#parts;
     const { deletions } = this.#parts;
     const nextDeletion = deletions.firstNumber + deletions.list.length;
-    const outcome = parts[part].execute(command);
+    const outcome = this.#refusalOf(command) ?? parts[part].execute(command);
     if (outcome.ok) this.#follow(command, nextDeletion);
     return outcome;
+  }
+
+  /** Returns the refusal of a command by another part than its own. */
+  #refusalOf(command: MetaCommand): ApplyOutcome | undefined {
+    return command.kind === "dropUser" ? this.#parts.continuousQueries.refusalToDrop(command.user) : undefined;
   }
 
   /** Applies the effects that a command of one part has on other parts. Its deletions begin at `firstDeletion`. */

@@ -1,4 +1,12 @@
-import { type ErrorCode, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
+import {
+  type ErrorCode,
+  type KeyProblem,
+  type Logger,
+  type Net,
+  type NodeId,
+  parseSeed,
+  RingtideError,
+} from "@ringtide/common";
 import { isFencedError } from "../base/fenced.ts";
 import { addressText, type MemberRecord, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -6,6 +14,7 @@ import { PeriodicTask } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type Identity, type IdentityFile, membersIn } from "../formation/identity.ts";
 import { distinctAddresses, meet, possibleAddresses, probe, requireSupportedReleaseAt } from "../formation/meet.ts";
+import { keyProblemOf } from "../formation/open-keyring.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -38,8 +47,11 @@ const NO_MEMBER = "a node that is not a member";
 /** What a refusal of Hello says about the responder. */
 const REFUSING_NODES: Partial<Record<ErrorCode, string>> = {
   CLUSTER_MISMATCH: OTHER_CLUSTER,
-  UNAUTHENTICATED: "a node with another internal_secret",
   NODE_REMOVED: NO_MEMBER,
+};
+const KEYLESS_NODES: Readonly<Record<KeyProblem, string>> = {
+  refused: "a node with another internal_secret",
+  unsupported: "a node of an earlier release, or another program",
 };
 
 /** The pause between attempts, and how long a member must be silent before the seeds are queried. */
@@ -164,10 +176,11 @@ export class AddressBook {
 
   /**
    * Checks that a joining node is reachable at the address that it claims. A wrong address thus never displaces a live
-   * member, and is noticed before replicas move there.
+   * member, and is noticed before replicas move there. `net` calls with the key that the node has used.
    */
-  async checkReachable(newUuid: string, addresses: NodeAddresses): Promise<void> {
-    const { options, identity } = this.#parts;
+  async checkReachable(newUuid: string, addresses: NodeAddresses, net: Net): Promise<void> {
+    const { identity } = this.#parts;
+    const options = { ...this.#parts.options, ports: { ...this.#parts.options.ports, net } };
     const found = await meet(addresses, options, identity.now, { timeoutMs: JOIN_HELLO_TIMEOUT_MS });
     if (found?.nodeUuid === newUuid) return requireSupportedReleaseAt(addresses, options);
     const at = addressText(addresses);
@@ -262,7 +275,8 @@ export class AddressBook {
     const { options, identity, membership, state } = this.#parts;
     const answer = await probe(addresses, options, identity.now);
     if (answer instanceof RingtideError) {
-      const description = REFUSING_NODES[answer.code];
+      const problem = keyProblemOf(answer);
+      const description = problem === undefined ? REFUSING_NODES[answer.code] : KEYLESS_NODES[problem];
       return description === undefined ? undefined : { addresses, nodeUuid: "", description };
     }
     const { nodeUuid, clusterUuid } = answer;

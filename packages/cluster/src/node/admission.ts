@@ -1,8 +1,9 @@
-import { type NodeId, RingtideError } from "@ringtide/common";
+import { type Caller, type NodeId, RingtideError } from "@ringtide/common";
 import { decodeMessage, JoinRequest } from "@ringtide/proto";
 import * as v from "valibot";
 import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { JoinResponse } from "../formation/join.ts";
+import type { Keyring } from "../formation/keyring.ts";
 import { checkAgreement, type SelfDescription } from "../formation/seed-formation.ts";
 import { NODE_PLACE, type NodePlace } from "../meta/plan-command.ts";
 import { type MemberFacts, requireDispensable, requireOtherHolder } from "./dispensable.ts";
@@ -10,14 +11,16 @@ import type { RunningCluster } from "./running-cluster.ts";
 
 /**
  * Handles a node's request to join the cluster. Throws CONFIG_MISMATCH or CLUSTER_MISMATCH if its configuration is
- * incompatible, ADDRESS_IN_USE if a member has its address, NET_UNREACHABLE if it does not respond at that address, and
- * CONFIG_CHANGE_PENDING if it should retry at another member. Returns undefined for a trial.
+ * incompatible, ADDRESS_IN_USE if a member has its address, NET_UNREACHABLE if it does not respond at that address,
+ * CONFIG_CHANGE_PENDING if it should retry at another member, and UNAUTHENTICATED if its secret is being retired.
+ * Returns undefined for a trial.
  */
 export async function admitNode(
   cluster: RunningCluster,
   self: SelfDescription,
+  keyring: Pick<Keyring, "accepted" | "isRetiring" | "netWith">,
   bytes: Uint8Array,
-  remote: string,
+  { remote, keyId }: Pick<Caller, "remote" | "keyId">,
 ): Promise<JoinResponse | undefined> {
   const request = decodeMessage(JoinRequest, bytes, `join request of ${remote}`);
   const where = readPlace(request.addresses, remote);
@@ -25,11 +28,15 @@ export async function admitNode(
   if (hello === null) throw new RingtideError("FRAME_MALFORMED", `${remote} asked to join without identifying itself`);
   checkAgreement(self, hello, addressText(where.addresses), true);
   const uuid = hello.nodeUuid;
+  // If the response were lost, the new member could not ask again with that secret.
+  if (keyring.isRetiring(keyId) && memberOf(cluster.members, uuid) === undefined)
+    throw new RingtideError("UNAUTHENTICATED", `the cluster has replaced the secret with which ${remote} asks to join`);
   if (request.isTrial) {
     await replacedMember(cluster, request, where.addresses);
     return undefined;
   }
-  await cluster.addressBook.checkReachable(uuid, where.addresses);
+  const net = keyring.netWith(keyring.accepted.find(({ id }) => id === keyId));
+  await cluster.addressBook.checkReachable(uuid, where.addresses, net);
   // A node that asks again, because a response was lost, has already replaced its predecessor.
   const isReplacement = request.replace && memberOf(cluster.members, uuid) === undefined;
   const replaces = isReplacement ? await replacedMember(cluster, request, where.addresses) : undefined;

@@ -22,7 +22,9 @@ import {
   throwWithWayBack,
 } from "../formation/identity.ts";
 import { checkReplacement, joinCluster } from "../formation/join.ts";
-import { currentAges, reportMissingDisk } from "../formation/meet.ts";
+import type { Keyring } from "../formation/keyring.ts";
+import { checkSecrets, currentAges, reportMissingDisk } from "../formation/meet.ts";
+import { joiningKeyring, openKeyring } from "../formation/open-keyring.ts";
 import { liftUnconfirmedFence, ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
@@ -58,8 +60,8 @@ export class ClusterNode {
    * and waits for that until `signal` aborts. With a formation record, it restarts from disk regardless of the seed
    * list. With a damaged key-value store, it waits for other replicas and rebuilds the store from them. Throws
    * DATA_DIR_IN_USE, DATA_DIR_FOREIGN, DATA_DIR_STALE, ADDRESS_IN_USE, ALREADY_FORMED, CONFIG_MISMATCH,
-   * CLUSTER_MISMATCH, NODE_REMOVED, DISK_CORRUPT, DISK_NOT_FOUND for a disk that is not mounted, or the errors of
-   * `untilMinimumVersion`.
+   * CLUSTER_MISMATCH, NODE_REMOVED, UNAUTHENTICATED, DISK_CORRUPT, DISK_NOT_FOUND for a disk that is not mounted, or the
+   * errors of `openKeyring` and `untilMinimumVersion`.
    */
   static async start(options: ClusterOptions, signal: AbortSignal): Promise<ClusterNode> {
     try {
@@ -78,31 +80,27 @@ export class ClusterNode {
     const syncs = watchSyncs({ ...given, onFatal });
     const diskWatch = watchRoom(given, syncs.disk);
     const ports = { ...given.ports, disk: syncOften(diskWatch.disk), openKv: syncs.openKv };
-    const options = { ...given, ports, onFatal };
-    const { disk, random, logger } = ports;
-    await checkFirstDirectory(options);
-    await makeDirectory(disk, options.dataDirectory);
-    const store = await NodeStore.open({ ...ports, dataDirectory: options.dataDirectory }); // locks the directory
+    const { dataDirectory } = given;
+    await checkFirstDirectory({ ...given, ports });
+    await makeDirectory(ports.disk, dataDirectory);
+    const store = await NodeStore.open({ ...ports, dataDirectory }); // locks the directory
     let peerServices: PeerServices | undefined;
     let log: RaftLog | undefined;
     let running: RunningCluster | undefined;
     try {
-      if (store.damage !== undefined) await requireIdentity(disk, options.dataDirectory, store.damage);
-      const found = await loadIdentity(disk, options.dataDirectory, random);
-      const self = await describeSelf(options, found);
-      if (found.formation !== undefined) checkOwn(options, found.formation, found);
-      const identity = new IdentityFile(disk, options.dataDirectory, found);
-      if (found.isFenced) await reviewFence(options, self, identity, signal);
-      if (found.formation === undefined) requireSupportedHold(options, 1);
-      const generations = await checkWithMembers(options, identity);
+      const own = await openIdentity({ ...given, ports, onFatal }, store);
+      const { options, self, identity, keyring } = own;
+      const found = identity.now;
+      if (found.isFenced) await reviewFence(own, signal);
+      const generations = await checkWithMembers(own);
       const timeFile = await openTimeFile(options, found);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
       const disks = await openDisks(options, identity, diskWatch);
-      peerServices = new PeerServices(options, self, generations, identity);
+      peerServices = new PeerServices(options, self, generations, identity, keyring);
       if (found.formation !== undefined) peerServices.formed(found.formation);
       await peerServices.open();
-      const record = await enterCluster(options, self, identity, generations, signal);
+      const record = await enterCluster(own, generations, signal);
       if (found.formation === undefined) generations.met(0);
       await generations.rise();
       peerServices.formed(record);
@@ -110,7 +108,7 @@ export class ClusterNode {
       if (member === undefined)
         throw new RingtideError("DATA_DIR_FOREIGN", "the identity file does not list its own node as a member");
       log = await openLog(options, diskWatch.disk, identity.now);
-      const start = { options, record, self: member.id, disks, log };
+      const start = { options, record, self: member.id, keyring, disks, log };
       await ensureWholeStore({ ...start, identity: identity.now, signal }, store, peerServices).catch(
         (error: unknown) => rethrowRecordingRemoval(options, identity, error),
       );
@@ -128,7 +126,7 @@ export class ClusterNode {
       await run({ cluster, options, identity, signal }, peerServices, found.formation === undefined);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
       if (found.formation !== undefined) warnOfFlags(options, membersIn(identity.now).length);
-      logger.info("node started", {
+      ports.logger.info("node started", {
         node: member.id,
         cluster: record.clusterUuid,
         addresses: addressText(options.addresses),
@@ -151,11 +149,36 @@ export class ClusterNode {
   }
 }
 
+/** Who a starting node is, and how it proves that. */
+interface OwnIdentity {
+  /** Their network uses the keyring. */
+  readonly options: ClusterOptions;
+  readonly self: OwnDescription;
+  readonly identity: IdentityFile;
+  readonly keyring: Keyring;
+}
+
+async function openIdentity(options: ClusterOptions, { damage }: NodeStore): Promise<OwnIdentity> {
+  const { ports, dataDirectory } = options;
+  if (damage !== undefined) await requireIdentity(ports.disk, dataDirectory, damage);
+  const found = await loadIdentity(ports.disk, dataDirectory, ports.random);
+  const self = await describeSelf(options, found);
+  const identity = new IdentityFile(ports.disk, dataDirectory, found);
+  await identity.deleteSecretsIfRemoved();
+  if (found.formation === undefined) requireSupportedHold(options, 1);
+  else checkOwn(options, found.formation, found);
+  const keyring = await openKeyring(options, identity);
+  return { options: { ...options, ports: { ...ports, net: keyring.net } }, self, identity, keyring };
+}
+
 /** Clears a stale data directory for a new node, but only if the cluster can do without the old one. */
 async function prepareReplacement(options: ClusterOptions, stale: Identity, signal: AbortSignal): Promise<void> {
+  const keyring = await joiningKeyring(options, new IdentityFile(options.ports.disk, options.dataDirectory, stale));
   await checkReplacement({
     ...options,
     ...options.ports,
+    keyring,
+    net: keyring.net,
     self: await describeSelf(options, stale),
     selfAddresses: options.addresses,
     replace: true,
@@ -211,15 +234,10 @@ function warnOfFlags({ join, seeds, addresses, ports: { logger } }: ClusterOptio
 }
 
 /** Throws NODE_REMOVED unless the fence is lifted. Answers Hello meanwhile, because other nodes may wait for that too. */
-async function reviewFence(
-  options: ClusterOptions,
-  self: SelfDescription,
-  identity: IdentityFile,
-  signal: AbortSignal,
-): Promise<void> {
+async function reviewFence({ options, self, identity, keyring }: OwnIdentity, signal: AbortSignal): Promise<void> {
   const uuids = membersIn(identity.now).map(({ uuid }) => uuid);
   const generations = await Generations.load({ ...options, ...options.ports }, self.nodeUuid, uuids);
-  const peerServices = new PeerServices(options, self, generations, identity);
+  const peerServices = new PeerServices(options, self, generations, identity, keyring);
   if (identity.now.formation !== undefined) peerServices.formed(identity.now.formation);
   try {
     await peerServices.open();
@@ -233,8 +251,9 @@ async function reviewFence(
 }
 
 /** Asks the other members whether this data directory may run, and returns the generations. */
-async function checkWithMembers(options: ClusterOptions, identity: IdentityFile): Promise<Generations> {
+async function checkWithMembers({ options, identity, keyring }: OwnIdentity): Promise<Generations> {
   try {
+    await checkSecrets(options, identity.now, keyring);
     await checkPlace(options, identity.now);
     return await currentAges(options, identity.now);
   } catch (error) {
@@ -280,11 +299,11 @@ interface OwnDescription extends SelfDescription {
 
 /** Describes this node to its peers. Restored seeds must also agree on the restore plan. */
 async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Identity): Promise<OwnDescription> {
-  const { clusterName, internalSecret } = options;
+  const { clusterName } = options;
   const restorePlan = formation === undefined ? await restorePlanIn(options) : undefined;
   // Seeds of different releases compare this key, so its wording must not change.
   const agreement = { ...options.agreement, ...(restorePlan && { "what was restored": restorePlan.text }) };
-  return { nodeUuid, clusterName, agreement, internalSecret, restorePlan };
+  return { nodeUuid, clusterName, agreement, restorePlan };
 }
 
 /** A node rewrites its generations every hour. The log stands in for the releases that had none. */
@@ -365,17 +384,16 @@ function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Id
 
 /** Returns the record of the node's cluster. With an empty data directory, it first forms or joins the cluster. */
 async function enterCluster(
-  options: ClusterOptions,
-  self: OwnDescription,
-  identity: IdentityFile,
+  { options, self, identity, keyring }: OwnIdentity,
   generations: Generations,
   signal: AbortSignal,
 ): Promise<FormationRecord> {
   if (identity.now.formation !== undefined) return identity.now.formation;
   const { ports, join, addresses } = options;
-  const how = { ...options, ...ports, self, selfAddresses: addresses, signal, onWait: options.onWait };
+  const how = { ...options, ...ports, self, keyring, selfAddresses: addresses, signal, onWait: options.onWait };
   if (join === undefined) {
     const formation = await formCluster({ ...how, restorePlan: self.restorePlan });
+    await keyring.storeFirst();
     await identity.change({ formation });
     return formation;
   }
@@ -384,6 +402,7 @@ async function enterCluster(
   const { formation, known, ages: knownGenerations = {} } = response;
   // Before the identity, because a node that has recorded its membership does not ask again after a crash.
   await generations.inherit(knownGenerations);
+  await keyring.storeFirst(response.secrets);
   await identity.change({ formation, known, replicas: [] });
   return formation;
 }

@@ -6,6 +6,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import type { Generations } from "../formation/generations.ts";
 import type { IdentityFile } from "../formation/identity.ts";
+import type { Keyring } from "../formation/keyring.ts";
 import { provesRemoval } from "../formation/meet.ts";
 import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { Replicas } from "../group/replicas.ts";
@@ -32,6 +33,7 @@ export interface ClusterStart {
   readonly record: FormationRecord;
   readonly self: NodeId;
   readonly identity: IdentityFile;
+  readonly keyring: Keyring;
   readonly disks: DataDisks;
   readonly generations: Generations;
   readonly timeFile: TimeFile;
@@ -83,7 +85,7 @@ export function createServices(
     livenessReport: () => ({
       ...health.liveness(),
       unfitReasons: replicaHealth.own,
-      reachedMaxSeries: series.reachedLimit,
+      seriesLimit: series.report,
       links: peers.links.report,
       speed: peers.speed.report,
       time: time.report,

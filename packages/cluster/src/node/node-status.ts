@@ -44,7 +44,7 @@ export class NodeStatuses {
   }
 
   own(): NodeStatus {
-    const { self, diskWatch, log, options, generations } = this.#start;
+    const { self, diskWatch, log, options, generations, keyring } = this.#start;
     const { health, replicas, files, replicaHealth, membership, sourceContacts, syncClientErrors } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (generations.olderCopies.has(uuid) ? [id] : []));
     const { wrongAddresses } = membership;
@@ -59,6 +59,7 @@ export class NodeStatuses {
     const { freeBytes } = diskWatch;
     const spaceShortages = files.space.shortages;
     const doors = options.endpointAddresses?.() ?? {};
+    const secret = keyring.status;
     return {
       node: self,
       version: VERSION,
@@ -73,7 +74,8 @@ export class NodeStatuses {
       ...(unheard.length > 0 && { unheard }),
       ...(brokenLinks.length > 0 && { brokenLinks }),
       ...(slow !== undefined && { slow }),
-      settings: settingsOf(options),
+      settings: settingsOf(options, !secret.isEmpty),
+      secret,
       series: this.#services.series.status,
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
@@ -146,9 +148,8 @@ export class NodeStatuses {
   }
 }
 
-function settingsOf(options: ClusterOptions): NodeSettings {
-  const { replicas, bindHost, internalSecret, tls, diskStallLimitMs, diskLowWaterBytes } = options;
-  const hasSecret = internalSecret !== "";
+function settingsOf(options: ClusterOptions, hasSecret: boolean): NodeSettings {
+  const { replicas, bindHost, tls, diskStallLimitMs, diskLowWaterBytes } = options;
   const { snapshotBytesPerSecond } = options;
   return {
     replicas,

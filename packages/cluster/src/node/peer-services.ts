@@ -7,6 +7,7 @@ import {
   type NodeId,
   RingtideError,
   type ServiceHandlers,
+  supports,
 } from "@ringtide/common";
 import {
   BlockDigestsRequest,
@@ -28,11 +29,13 @@ import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { CONSOLE_CALL } from "../coordinator/console-calls.ts";
 import { QUERIES_CALL } from "../coordinator/node-queries.ts";
 import { USAGE_CALL } from "../coordinator/usage.ts";
 import type { Generations } from "../formation/generations.ts";
 import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
 import type { JoinResponse } from "../formation/join.ts";
+import { type Keyring, SECRET_HEADER } from "../formation/keyring.ts";
 import { olderReleaseError } from "../formation/older-release.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import { CONTENT_CALL } from "../repair/comparison.ts";
@@ -48,6 +51,7 @@ import { admitNode } from "./admission.ts";
 import { FENCE_CALL, RECREATE_CALL } from "./force-quorum.ts";
 import { HISTORY_CALL } from "./node-status.ts";
 import type { RunningCluster } from "./running-cluster.ts";
+import { SECRETS_CALL } from "./secret-rotation.ts";
 
 type MemberHandler = (cluster: RunningCluster, bytes: Uint8Array, caller: Caller) => Promise<Uint8Array>;
 
@@ -92,6 +96,7 @@ const MEMBER_CALLS: Record<GroupPort, Record<string, MemberHandler>> = {
     ...jsonHandler(JOB_CALL, (cluster, request) => cluster.jobs.answer(request)),
     ...jsonHandler(LOSSES_CALL, (cluster, request) => cluster.losses.answer(request)),
     ...jsonHandler(QUERIES_CALL, async (cluster, request) => cluster.queries.answer(request)),
+    ...jsonHandler(CONSOLE_CALL, (cluster, request) => cluster.consoleCalls.answer(request)),
     ...jsonHandler(USAGE_CALL, (cluster, request) => cluster.coordinator.usage.answer(request)),
   },
 };
@@ -127,6 +132,7 @@ export class PeerServices {
   readonly #self: SelfDescription;
   readonly #generations: Pick<Generations, "heardOf" | "hear" | "known">;
   readonly #identity: IdentityFile;
+  readonly #keyring: Keyring;
   readonly #listeners: Listener[] = [];
   /** Aborts file transfers. Receivers continue with another node, so a shutdown does not wait for them. */
   readonly #stopping = new AbortController();
@@ -142,11 +148,13 @@ export class PeerServices {
     self: SelfDescription,
     generations: Pick<Generations, "heardOf" | "hear" | "known">,
     identity: IdentityFile,
+    keyring: Keyring,
   ) {
     this.#options = options;
     this.#self = self;
     this.#generations = generations;
     this.#identity = identity;
+    this.#keyring = keyring;
   }
 
   async open(): Promise<void> {
@@ -197,10 +205,22 @@ export class PeerServices {
     return error;
   }
 
-  #authorize(caller: Caller): void {
-    if ((caller.metadata["ringtide-secret"] ?? "") !== this.#options.internalSecret) {
-      throw new RingtideError("UNAUTHENTICATED", `${caller.remote} sent a wrong internal_secret`);
-    }
+  /** The port has checked the key. Calls without one arrive only while the node accepts the protocol of 0.6.0. */
+  #authorize({ keyId, metadata, remote }: Caller): void {
+    if (keyId === undefined && (metadata[SECRET_HEADER] ?? "") !== this.#keyring.oldestSecret)
+      throw new RingtideError("UNAUTHENTICATED", `${remote} sent a wrong internal_secret`);
+  }
+
+  #isEncrypted({ keyId }: Caller): boolean {
+    return keyId !== undefined || this.#options.tls === "required";
+  }
+
+  async #exchangeSecrets(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
+    this.#member(caller);
+    if (!this.#isEncrypted(caller))
+      throw new RingtideError("UNAUTHENTICATED", `${caller.remote} asked for the secrets without encryption`);
+    await this.#keyring.receive(SECRETS_CALL.decodeRequest(request), `request of ${caller.remote}`);
+    return encodeJson(this.#keyring.message);
   }
 
   #rejectFenced(nodeUuid = ""): void {
@@ -280,16 +300,27 @@ export class PeerServices {
         Echo: (padding, caller) => this.#ping(padding, caller),
         Join: (request, caller) => this.#join(request, caller),
         Replace: (request, caller) => this.#join(request, caller),
+        [SECRETS_CALL.method]: (request, caller) => this.#exchangeSecrets(request, caller),
       },
       duplex: this.#groupHandlers("meta"),
     };
   }
 
   async #join(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
-    if (this.#running?.hasMinimumVersion !== true) throw new RingtideError("NOT_FORMED", "this node is starting");
-    const answer = await admitNode(this.#running, this.#self, request, caller.remote);
+    const keyring = this.#keyring;
+    if (this.#running?.hasMinimumVersion !== true || keyring.isLost)
+      throw new RingtideError("NOT_FORMED", "this node is starting");
+    const isEncrypted = this.#isEncrypted(caller);
+    if (!isEncrypted && supports(this.#running.metaState, "clusterSecret"))
+      throw new RingtideError(
+        "UNAUTHENTICATED",
+        "the cluster is upgraded, and admits only nodes of 0.7.0 or later that have the cluster secret",
+      );
+    const answer = await admitNode(this.#running, this.#self, keyring, request, caller);
     if (answer === undefined) return encodeJson({});
-    return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinResponse);
+    // Read after the node has become a member, because no step is taken without it from then on.
+    const secrets = isEncrypted ? keyring.secrets : undefined;
+    return encodeJson({ ...answer, ages: this.#generations.known, secrets } satisfies JoinResponse);
   }
 
   #groupHandlers(port: GroupPort): NonNullable<ServiceHandlers["duplex"]> {

@@ -6,6 +6,7 @@ import { type FormationRecord, memberOf, type NodeRecord } from "../base/members
 import type { ClusterLimits } from "../base/options.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { MIN_CLUSTER_VERSION } from "../base/version.ts";
+import { ConsoleCalls } from "../coordinator/console-calls.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
 import { MetaFreshness } from "../coordinator/meta-freshness.ts";
@@ -23,6 +24,7 @@ import type { RangeLinks } from "../hard-links/range-links.ts";
 import { Trash } from "../hard-links/trash.ts";
 import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import { DiskShares } from "../health/disk-shares.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
 import { isIsolated } from "../health/isolation.ts";
 import type { Peers } from "../health/peers.ts";
@@ -56,6 +58,7 @@ import { NodeStatuses, type ReceivedHistory } from "./node-status.ts";
 import { OwnReplicas } from "./own-replicas.ts";
 import { PlanFollower } from "./plan-follower.ts";
 import { ReplacedDirectory } from "./replaced-directory.ts";
+import { SecretRotation } from "./secret-rotation.ts";
 
 /** How long an insert that creates series waits at most for the meta state, which has the templates, to catch up. */
 const CATCH_UP_MS = 125;
@@ -82,6 +85,7 @@ export class RunningCluster implements ClusterApi {
   readonly trash: Trash;
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
+  readonly consoleCalls: ConsoleCalls;
   readonly addressBook: AddressBook;
   readonly fence: Fence;
   readonly membersTask: MembersTask;
@@ -103,9 +107,11 @@ export class RunningCluster implements ClusterApi {
   readonly #tasks: readonly LeaderTask[];
   readonly #versionTasks: readonly LeaderTask[];
   readonly #ownTasks: LeaderTask[] = [];
+  readonly #diskShares: DiskShares;
   readonly #ticker: GroupTicker;
   readonly #follower: PlanFollower;
   readonly #replaced: ReplacedDirectory;
+  readonly #rotation: SecretRotation;
   readonly #guard: DiskGuard;
   readonly #moves: DiskMoves;
   #nextQuietMs = 0;
@@ -136,6 +142,7 @@ export class RunningCluster implements ClusterApi {
     this.metaFreshness = new MetaFreshness({ ...common, peers, replicas });
     this.expiry = new Expiry({ ...common, time });
     this.queries = new NodeQueries({ ...common, transport });
+    this.consoleCalls = new ConsoleCalls({ ...common, transport });
     this.data = new DataRouter({
       ...common,
       schemaOf: (group) => replicas.get(group)?.storage?.schema,
@@ -156,6 +163,7 @@ export class RunningCluster implements ClusterApi {
     this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, metrics, isMember });
     this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
     this.progressNotes = new ProgressNotes(common);
+    this.#diskShares = new DiskShares({ options, diskWatch: start.diskWatch, metaState: state, replicas });
     this.#guard = new DiskGuard(options, start.syncs);
     this.#moves = this.#createMoves();
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves, trash);
@@ -173,6 +181,7 @@ export class RunningCluster implements ClusterApi {
     const tasks = { ...common, peers, absences, time, livenessOf: (id: NodeId) => this.#versionsOf(id), statuses };
     this.#versionTasks = versionTasks(tasks);
     this.#tasks = [...leaderTasks(tasks), ...this.#versionTasks];
+    this.#rotation = new SecretRotation({ ...start, ...services, ...common, clusterStatus: statuses });
     this.#ticker = this.#createTicker();
   }
 
@@ -255,7 +264,7 @@ export class RunningCluster implements ClusterApi {
       metaState,
       metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
-      expiredSeries: (isFull) => this.expiry.deletableSeries(isFull),
+      expiredSeries: (fullNodes) => this.expiry.deletableSeries(fullNodes),
       knownFeeds: async () => {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
@@ -397,7 +406,8 @@ export class RunningCluster implements ClusterApi {
     this.absences.tick();
     this.metaFreshness.tick();
     this.expiry.tick();
-    this.#services.series.tick((device) => this.metaState.storageGroupOf(device));
+    this.#services.series.tick(this.metaState);
+    this.#diskShares.tick();
     this.#services.files.tick();
     this.trash.tick();
     this.#follower.tick();
@@ -408,6 +418,7 @@ export class RunningCluster implements ClusterApi {
     this.jobs.task.tick();
     this.addressBook.tick();
     this.fence.task.tick();
+    this.#rotation.task.tick();
     this.#replaced.tick();
     this.#start.generations.task.tick();
     this.progressNotes.task.tick();
@@ -457,6 +468,11 @@ export class RunningCluster implements ClusterApi {
     await this.coordinator.confirmMeta();
     await this.#own.recreate(group);
     await this.forceHere(group, 0);
+  }
+
+  /** Starts to replace the cluster secret, and returns the id of the new one. The status shows the progress. */
+  rotateSecret(): Promise<string> {
+    return this.#rotation.start();
   }
 
   get logBytes(): number {
@@ -540,10 +556,12 @@ export class RunningCluster implements ClusterApi {
     await this.#own.idle();
     await this.#services.files.close();
     await this.#replaced.close();
+    await this.#rotation.task.close();
     await this.#start.generations.task.close();
     this.transport.close();
     await this.#start.timeFile.close();
     for (const replica of this.#replicas.all()) await replica.close();
+    await this.#diskShares.close();
     await this.trash.close();
     await log.close();
   }

@@ -15,6 +15,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { HiddenPoints } from "../coordinator/read-view.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import { type FullNode, rejectingNode } from "../health/node-series.ts";
 import type { MetaState } from "../meta/state.ts";
 import { longestAfterUndo } from "../meta/ttl-changes.ts";
 import { longestOf, RecentTtls } from "./recent-ttls.ts";
@@ -120,18 +121,20 @@ export class Expiry {
   }
 
   /**
-   * Like `deletable`, for EXPIRE_SERIES. At max_series, new series come before undoing a TTL. The other groups then stop
-   * waiting too, although the first removal brings the node below its limit.
+   * Like `deletable`, for EXPIRE_SERIES. The new series of a rejected tenant come before undoing its TTL. The other groups
+   * then stop waiting too, although the first removal brings the node below its limit.
    */
-  async deletableSeries(isFull: boolean): Promise<readonly Expired[]> {
+  async deletableSeries(fullNodes: readonly FullNode[]): Promise<readonly Expired[]> {
     const { metaState } = this.#parts;
     const atMs = await this.#deletionTimeMs();
     if (atMs === undefined) return [];
     const awaited = (): readonly UndoableTtl[] => this.#undoableTtls.filter(({ shortage }) => shortage !== "series");
     const mayExpireSeries = ({ path }: ChangedTtl): boolean =>
       metaState.storageGroupOf(ttlTopOf(path)) === undefined || metaState.expiresSeries(ttlTopOf(path));
-    const blocking = awaited().filter(({ changes }) => changes.some(mayExpireSeries));
-    if (isFull) await this.#markShortage(blocking, "series");
+    const isRejected = ({ path }: ChangedTtl): boolean =>
+      ttlTopOf(path) === "root" || rejectingNode(fullNodes, ttlTopOf(path)) !== undefined;
+    const blocking = awaited().filter(({ changes }) => changes.some((one) => mayExpireSeries(one) && isRejected(one)));
+    if (fullNodes.length > 0) await this.#markShortage(blocking, "series");
     return this.#at(atMs, this.#longestTtls(awaited()));
   }
 

@@ -18,13 +18,12 @@ export function callMetadata(
   clusterUuid: string,
   self: NodeId,
   nodeUuid: string,
-  { internalSecret, addresses }: Pick<ClusterOptions, "internalSecret" | "addresses">,
+  { addresses }: Pick<ClusterOptions, "addresses">,
 ): Record<string, string> {
   return {
     "ringtide-cluster": clusterUuid,
     "ringtide-node": String(self),
     "ringtide-uuid": nodeUuid,
     "ringtide-address": seedText(addresses),
-    "ringtide-secret": internalSecret,
   };
 }

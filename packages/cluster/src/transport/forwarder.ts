@@ -13,6 +13,7 @@ import { type Applied, type GroupRequest, requestKindOf } from "../base/request.
 import { errorFromWire, errorToWire } from "./error-wire.ts";
 
 interface Pending {
+  readonly stream: MessageStream;
   readonly group: GroupNumber;
   /** The request takes effect only once, however often it is sent. */
   readonly isOnce: boolean;
@@ -31,6 +32,8 @@ export class Forwarder {
   readonly #clock: Clock;
   readonly #pending = new Map<number, Pending>();
   #stream: MessageStream | undefined;
+  /** The streams that `renew` has replaced, until their last request has ended. */
+  readonly #replaced = new Set<MessageStream>();
   #nextId = 1;
 
   constructor(open: () => MessageStream, clock: Clock) {
@@ -50,10 +53,10 @@ export class Forwarder {
       if (queuedBytes > MAX_QUEUED_BYTES)
         throw new RingtideError("OVERLOADED", `${queuedBytes} bytes of writes are already queued for the leader`);
       const timer = this.#clock.setTimer(timeoutMs, () => {
-        this.#pending.delete(id);
+        this.#remove(id);
         reject(new RingtideError("NET_TIMEOUT", `the leader did not answer a write within ${msText(timeoutMs)}`));
       });
-      this.#pending.set(id, { group: request.group, isOnce, resolve, reject, timer });
+      this.#pending.set(id, { stream, group: request.group, isOnce, resolve, reject, timer });
       stream.write(encodeMessage(ForwardRequest, { id, ...request }));
     });
   }
@@ -65,27 +68,47 @@ export class Forwarder {
     stream.onMessage((message) => this.#answer(decodeMessage(ForwardResponse, message, "forward response")));
     stream.onClose((error) => {
       if (this.#stream === stream) this.#stream = undefined;
-      this.#failAll(streamLost(error));
+      this.#replaced.delete(stream);
+      this.#fail(streamLost(error), (pending) => pending.stream === stream);
     });
     return stream;
+  }
+
+  /** Sends further requests on a new stream. Pending ones get their responses on the old one. */
+  renew(): void {
+    if (this.#stream !== undefined) this.#replaced.add(this.#stream);
+    this.#stream = undefined;
+    this.#closeReplaced();
+  }
+
+  #remove(id: number): void {
+    this.#pending.get(id)?.timer.cancel();
+    this.#pending.delete(id);
+    if (this.#replaced.size > 0) this.#closeReplaced();
+  }
+
+  #closeReplaced(): void {
+    for (const stream of this.#replaced) {
+      if (this.#pending.values().some((pending) => pending.stream === stream)) continue;
+      this.#replaced.delete(stream);
+      stream.close();
+    }
   }
 
   #answer(response: ForwardResponse): void {
     const pending = this.#pending.get(response.id);
     if (pending === undefined) return; // already timed out
-    this.#pending.delete(response.id);
-    pending.timer.cancel();
+    this.#remove(response.id);
     const { index, affected, declined, report } = response;
     if (response.errorCode !== "") pending.reject(errorFromWire(response));
     else if (report !== "") pending.resolve({ index, affected, report });
     else pending.resolve(declined.length > 0 ? { index, affected, declined } : { index, affected });
   }
 
-  #failAll(error: Error): void {
-    const waiting = [...this.#pending.values()];
-    this.#pending.clear();
-    for (const pending of waiting) {
-      pending.timer.cancel();
+  #fail(error: Error, isFailed: (pending: Pending) => boolean): void {
+    for (const [id, pending] of this.#pending) {
+      if (!isFailed(pending)) continue;
+      this.#remove(id);
       pending.reject(error);
     }
   }
@@ -108,8 +131,7 @@ export class Forwarder {
   #failSome(code: ErrorCode, message: string, isFailed: (pending: Pending) => boolean): void {
     for (const [id, pending] of this.#pending) {
       if (!isFailed(pending)) continue;
-      this.#pending.delete(id);
-      pending.timer.cancel();
+      this.#remove(id);
       pending.reject(new RingtideError(code, message));
     }
   }
@@ -117,7 +139,8 @@ export class Forwarder {
   /** The pending requests were sent and may still commit, so their outcome is unknown. */
   close(): void {
     this.#stream?.close();
-    this.#failAll(new RingtideError("NET_CLOSED", "this node closed the stream to the leader before the response"));
+    const error = new RingtideError("NET_CLOSED", "this node closed the stream to the leader before the response");
+    this.#fail(error, () => true);
   }
 }
 

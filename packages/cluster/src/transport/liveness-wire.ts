@@ -1,6 +1,6 @@
 import type { BeatBatch, Init } from "@ringtide/proto";
 import { commonEncoderVersion } from "@ringtide/tsfile";
-import type { LivenessReport } from "../base/liveness-report.ts";
+import type { LivenessReport, SeriesLimitReport } from "../base/liveness-report.ts";
 import { commonClusterVersion } from "../base/version.ts";
 
 /** The disk level in a heartbeat that stands for `isLogFull`. Release 0.6.0 reads it as level 2. */
@@ -8,7 +8,7 @@ const LOG_FULL_LEVEL = 3;
 
 /** Returns the fields of a heartbeat that carry the liveness report. */
 export function livenessToWire(liveness: LivenessReport): Init<BeatBatch> {
-  const { links, speed } = liveness;
+  const { links, speed, seriesLimit, diskTenant } = liveness;
   return {
     oldestPendingSyncMs: Math.round(liveness.oldestPendingSyncMs),
     longestTurnMs: Math.round(liveness.longestTurnMs),
@@ -17,7 +17,10 @@ export function livenessToWire(liveness: LivenessReport): Init<BeatBatch> {
     clusterVersion: liveness.clusterVersion,
     heldVersion: liveness.heldVersion ?? 0,
     drains: liveness.drains,
-    reachedMaxSeries: liveness.reachedMaxSeries ?? 0,
+    reachedMaxSeries: seriesLimit?.maxSeries ?? 0,
+    seriesTenants: seriesLimit?.tenants.map(({ tenant, series }) => ({ tenant, size: series })) ?? [],
+    acceptsOtherTenants: seriesLimit?.acceptsOthers ?? false,
+    diskTenants: diskTenant === undefined ? [] : [{ tenant: diskTenant.tenant, size: diskTenant.bytes }],
     flaws: Array.from(liveness.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
     metaUnheard: links?.meta.unheard ?? [],
     metaBroken: links?.meta.broken ?? [],
@@ -37,6 +40,7 @@ function latencyToWire(ms: number | undefined): number {
 
 export function livenessFromWire(batch: BeatBatch): LivenessReport {
   const clusterVersion = commonClusterVersion(batch.clusterVersion);
+  const [diskTenant] = batch.diskTenants;
   const links = {
     meta: { unheard: batch.metaUnheard, broken: batch.metaBroken },
     data: { unheard: batch.dataUnheard, broken: batch.dataBroken },
@@ -50,10 +54,20 @@ export function livenessFromWire(batch: BeatBatch): LivenessReport {
     clusterVersion,
     heldVersion: batch.heldVersion === 0 ? undefined : commonClusterVersion(batch.heldVersion),
     drains: batch.drains,
-    reachedMaxSeries: batch.reachedMaxSeries || undefined,
+    seriesLimit: seriesLimitFromWire(batch),
+    diskTenant: diskTenant && { tenant: diskTenant.tenant, bytes: diskTenant.size },
     unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
     links,
     speed: { syncMs: batch.syncMs || undefined, roundTripMs: batch.roundTripMs || undefined, isSlow: batch.isSlow },
     time: batch.trustedMs === 0 ? undefined : { trustedMs: batch.trustedMs, isConfirmed: batch.isTimeConfirmed },
+  };
+}
+
+function seriesLimitFromWire(batch: BeatBatch): SeriesLimitReport | undefined {
+  if (batch.reachedMaxSeries === 0) return undefined;
+  return {
+    maxSeries: batch.reachedMaxSeries,
+    tenants: batch.seriesTenants.map(({ tenant, size }) => ({ tenant, series: size })),
+    acceptsOthers: batch.acceptsOtherTenants,
   };
 }

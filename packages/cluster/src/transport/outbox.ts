@@ -61,6 +61,8 @@ export class Outbox<T> {
   #queuedBytes = 0;
   #flushing = false;
   #closed = false;
+  /** True from `renew` until the peer has read the stream to its end. Items wait in the queue meanwhile. */
+  #isRenewing = false;
   #reopenMs = REOPEN_MIN_MS;
   #openedMs = 0;
   #lastSentMs = Number.NEGATIVE_INFINITY;
@@ -106,7 +108,7 @@ export class Outbox<T> {
 
   /** Sends an empty message to show that this node is alive, unless items are already being sent. */
   sendEmpty(): void {
-    if (this.#closed || this.#pause !== undefined || this.#flushing) return;
+    if (this.#closed || this.#pause !== undefined || this.#flushing || this.#isRenewing) return;
     this.#write(this.#ensureStream(), []);
   }
 
@@ -160,7 +162,18 @@ export class Outbox<T> {
     this.#gathering = undefined;
   }
 
+  /**
+   * Continues on a new stream without losing items. The peer drops what it has not read of a stream when the next one
+   * opens, so the old one has to end first.
+   */
+  renew(): void {
+    if (this.#stream === undefined || this.#isRenewing) return;
+    this.#isRenewing = true;
+    this.#stream.close();
+  }
+
   #flush(): void {
+    if (this.#isRenewing) return;
     while (this.#queue.length > 0 && !this.#closed && this.#pause === undefined) {
       const stream = this.#ensureStream();
       if (!this.#write(stream, this.#takeBatch())) {
@@ -200,6 +213,13 @@ export class Outbox<T> {
   #broken(stream: MessageStream, error: Error | undefined): void {
     if (this.#stream !== stream) return;
     this.#stream = undefined;
+    const isRenewed = this.#isRenewing && error === undefined && !this.#closed;
+    this.#isRenewing = false;
+    if (isRenewed) {
+      this.#ensureStream();
+      this.#flushSoon();
+      return;
+    }
     this.#queue = [];
     this.#queuedBytes = 0;
     this.#writtenBytes = 0;

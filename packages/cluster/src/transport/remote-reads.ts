@@ -21,7 +21,7 @@ interface WaitingRead {
  */
 export class RemoteReads {
   readonly #connection: Connection;
-  readonly #idle = new Set<BatchStream>();
+  #idle = new Set<BatchStream>();
   #waiting: WaitingRead[] = [];
   #waitingBytes = 0;
 
@@ -68,10 +68,17 @@ export class RemoteReads {
       this.#idle.delete(stream);
       if (stream.isOpen) return stream;
     }
+    const idle = this.#idle;
     return new BatchStream(this.#connection.duplex("Reads"), (stream) => {
-      if (this.#idle.size < MAX_IDLE_STREAMS) this.#idle.add(stream);
+      if (idle === this.#idle && idle.size < MAX_IDLE_STREAMS) idle.add(stream);
       else stream.close();
     });
+  }
+
+  /** Sends further reads on new streams. Running ones finish on theirs. */
+  renew(): void {
+    this.close();
+    this.#idle = new Set();
   }
 
   close(): void {

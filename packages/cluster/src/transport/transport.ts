@@ -190,6 +190,15 @@ export class Transport {
     }
   }
 
+  /** Moves the long-lived streams to connections with the current key, before the peers retire the earlier one. */
+  renewStreams(): void {
+    for (const { ports, remoteReads } of this.#peers.values()) {
+      remoteReads.renew();
+      for (const { raft, heartbeats, forwarder } of Object.values(ports))
+        for (const channel of [raft, heartbeats, forwarder]) channel.renew();
+    }
+  }
+
   /**
    * Queues a message. Heartbeats and votes go to the heartbeat port. Other messages are dropped until the peer's release
    * is known, because a node that was down during an upgrade may return too old to apply the entries.

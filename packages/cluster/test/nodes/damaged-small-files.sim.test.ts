@@ -16,6 +16,7 @@ const FILES: readonly { readonly name: string; readonly content?: string; readon
   { name: "ages.json" },
   { name: "ages-copy.json" },
   { name: "time.json" },
+  { name: "secret.json" },
   { name: "scrub.json", content: '{"format":1,"doneMs":1700000000000}' },
   { name: "job.json", content: '{"format":1,"job":{"id":"a","kind":"verify"},"state":"done","found":[]}' },
   { name: "aside/marks.json", content: '[[16,{"is":"done","sinceMs":1700000000000}]]' },

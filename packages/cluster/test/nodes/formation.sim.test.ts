@@ -2,7 +2,8 @@ import { addressText, type ClusterNode, NEWEST_CLUSTER_VERSION } from "@ringtide
 import { hasCode, META_GROUP, type Net } from "@ringtide/common";
 import { BeatBatch, encodeMessage, RaftMessageType } from "@ringtide/proto";
 import { expect, it } from "vitest";
-import { newRequest } from "../support/nodes.ts";
+import { newRequest, SECRET } from "../support/nodes.ts";
+import { keysOf } from "../support/secrets.ts";
 import { addressesOf, simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 const IDS = [1, 2, 3];
@@ -44,7 +45,7 @@ async function sendVotes(nodes: VirtualNodes, net: Net, node: ClusterNode, uuid:
   const address = addressesOf(self);
   const connection = net.connect(
     { host: address.host, port: address.metaPort + 1 },
-    { service: "ringtide.v1.Beat", metadata, maxMessageBytes: 1 << 20, connectTimeoutMs: 2000 },
+    { service: "ringtide.v1.Beat", metadata, maxMessageBytes: 1 << 20, connectTimeoutMs: 2000, keys: keysOf(SECRET) },
   );
   const term = (metaReplica(node)?.term ?? 0) + 1;
   const envelope = { group: META_GROUP, from: 3, to: self, term };

@@ -141,7 +141,8 @@ it("one of two replicas is replaced only after force-quorum", () =>
 it("the only node that holds an upgrade is replaced only by one that holds it too", () =>
   simulate(async (nodes) => {
     const held = { changes: { heldVersion: 6 } } as const;
-    await nodes.form(3, FAST_ELECTIONS, (id) => (id === 3 ? held : {}));
+    await nodes.form(3, FAST_ELECTIONS, () => held);
+    for (const id of [1, 2]) nodes.node(id).cluster.changeLimits({ heldVersion: undefined });
     await nodes.pass(2000);
     nodes.kill(3);
     await expect(replace(nodes, 4, 3)).rejects.toThrow("would finish the upgrade");

@@ -111,7 +111,7 @@ it.each([
   ["another member", undefined, "node 2"],
   ["another cluster", {}, "a node of another cluster"],
   ["a cluster with another name", { clusterName: "other" }, "a node of another cluster"],
-  ["a cluster with another secret", { internalSecret: "other" }, "a node with another internal_secret"],
+  ["a cluster with another secret", { internalSecret: "other".repeat(7) }, "a node with another internal_secret"],
 ])("a peer whose host name leads to %s is unreachable until the name is correct", (_, foreign, found) =>
   simulate(async (nodes) => {
     const stops = await form(nodes);

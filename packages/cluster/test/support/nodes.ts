@@ -5,6 +5,8 @@ import { type Command, encodeCommand } from "@ringtide/engine";
 /** The data group whose preferred leader is node 1 in a new cluster. */
 export const GROUP = 16;
 
+export const SECRET = "the-secret-of-the-nodes-in-a-test";
+
 export const FAST_ELECTIONS: Partial<ClusterOptions> = { electionMinMs: 500, electionMaxMs: 1000 };
 
 /** Options of a node in this process. */
@@ -23,7 +25,7 @@ export function nodeOptions(
     bindHost: addresses.host,
     seeds,
     agreement: { default_replica_num: "3" },
-    internalSecret: "",
+    internalSecret: SECRET,
     replicas: Math.min(3, seeds.length),
     groupsPerHeader: 1,
     minGroupsPerNode: 4,

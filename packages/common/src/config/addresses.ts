@@ -53,6 +53,28 @@ export function isLoopback(host: string): boolean {
   return /^(127(\.\d+){3}|localhost|::1)$/i.test(host);
 }
 
+/** True if the peer of a connection is on this machine. */
+export function isSameMachine(socket: {
+  readonly remoteAddress?: string | undefined;
+  readonly localAddress?: string | undefined;
+}): boolean {
+  const { remoteAddress, localAddress } = socket;
+  if (remoteAddress === undefined) return false;
+  return remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ""));
+}
+
+/** Returns the host of a connection's peer, which is given as `host:port` without brackets. */
+export function hostOfPeer(peer: string): string {
+  return peer.slice(0, peer.lastIndexOf(":")).replace(/^::ffff:/, "");
+}
+
+export const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"] as const;
+
+/** True if the sender of a request says that it acts for somebody else. `header` gets names in lower case. */
+export function isRelayed(header: (name: string) => unknown): boolean {
+  return PROXY_HEADERS.some((name) => header(name) !== undefined);
+}
+
 /** True for addresses that mean "every interface". A node can bind them, but others cannot reach it by them. */
 export function isUnspecified(host: string): boolean {
   return /^(0\.0\.0\.0|::|0)$/.test(host);

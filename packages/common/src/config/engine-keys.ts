@@ -134,7 +134,7 @@ const MEMORY = {
   }),
   max_series: integer(0, ANY_SIZE, {
     unit: "series",
-    help: "Number of series on a node at which its groups reject new ones. 0: derived from the heap limit (docs/series-limit.md).",
+    help: "Number of series on a node at which its groups reject new ones of the largest tenants. Smaller tenants share another 10%. 0: derived from the heap limit (docs/series-limit.md).",
   }),
   memtable_close_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
@@ -199,8 +199,8 @@ const SERVING = {
     help: "Tell IoTDB clients which node leads a device, so that they write there directly. false: clients stay at the node that they connected to, and so never wait for another machine that has gone silent.",
   }),
   ...OPTIONAL_PORT_KEYS,
-  http_needs_password: boolean(true, {
-    help: "While root has its initial password, HTTP and MQTT reject anonymous clients on other machines. false: they have full access.",
+  needs_password: boolean(true, {
+    help: "While root has no password, all client ports refuse root on other machines. false: they have full access. Also called http_needs_password.",
   }),
   http_origins: special(
     "",
@@ -244,14 +244,17 @@ const SERVING = {
     16,
     { min: 1, max: 10_000 },
     {
-      help: "Maximum concurrent queries; query_memory_percent may allow fewer. Others queue, and sessions take turns. Queries waiting for their clients do not count.",
+      help: "Maximum concurrent queries; query_memory_percent may allow fewer. Others queue, and users take turns. One more may run for a user who has none. Queries waiting for their clients do not count.",
     },
   ),
   time_zone: text("UTC", "an IANA time zone name, or an offset such as +08:00", isTimeZone, {
     help: "Time zone for date literals, unless the session sets its own: an IANA name, or an offset such as +08:00.",
   }),
   internal_secret: text("", "ASCII letters, digits and punctuation, or empty", (secret) => /^[!-~]*$/.test(secret), {
-    help: "Shared secret that authenticates calls between nodes. Set it if others can reach the internal ports. Empty: none.",
+    help: "The cluster secret, which authenticates and encrypts calls between nodes. Required for the first start of several machines. `ringtide secret` prints it.",
+  }),
+  internal_secret_file: text("", "a file, or empty", () => true, {
+    help: "File with the cluster secret, instead of internal_secret.",
   }),
 } as const;
 

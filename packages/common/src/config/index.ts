@@ -1,4 +1,16 @@
-export { addressText, isHost, isLoopback, isUnspecified, parseAddress, parseSeed, seedText } from "./addresses.ts";
+export {
+  addressText,
+  hostOfPeer,
+  isHost,
+  isLoopback,
+  isRelayed,
+  isSameMachine,
+  isUnspecified,
+  PROXY_HEADERS,
+  parseAddress,
+  parseSeed,
+  seedText,
+} from "./addresses.ts";
 export * from "./agreement.ts";
 export * from "./check-start.ts";
 export { CLUSTER_KEYS } from "./cluster-keys.ts";

@@ -59,8 +59,11 @@ export const IDLE_KEYS: Readonly<Record<string, IdleKey>> = {
   wait_client_timeout_ms: { defaultText: "5000", instead: NO_POOL },
 };
 
-/** Keys of iotdb-cluster.properties that have another name here. */
-export const OTHER_NAMES: Readonly<Record<string, string>> = { internal_ip: "cluster_rpc_ip" };
+/** Second names of keys: from iotdb-cluster.properties, or from an earlier release. */
+export const OTHER_NAMES: Readonly<Record<string, string>> = {
+  internal_ip: "cluster_rpc_ip",
+  http_needs_password: "needs_password",
+};
 
 /** Keys of iotdb-engine.properties that have another name here. */
 const ENGINE_NAMES: Readonly<Record<string, string>> = {

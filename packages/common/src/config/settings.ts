@@ -120,7 +120,7 @@ export function readLines(content: string, path: string): Setting[] {
     if (equals <= 0 || (secret !== undefined && /[\s:]/.test(key)))
       throw new RingtideError("CONFIG_INVALID_VALUE", `${where}: '${secret ?? line}' is not a key=value line`);
     settings.push({
-      key: Object.hasOwn(OTHER_NAMES, key) ? (OTHER_NAMES[key] as string) : key,
+      key: mainNameOf(key),
       value: line.slice(equals + 1).trim(),
       where,
     });
@@ -148,11 +148,16 @@ function refuseFileOfIotdb({ key, where }: Setting, lines: readonly Setting[]): 
 
 /** Reads flags as settings. They may have keys of both files. */
 export function readFlags(flags: Readonly<Record<string, string>>): Setting[] {
-  return Object.entries(flags).map(([key, value]) => {
-    const setting = { key, value: value.trim(), where: COMMAND_LINE };
+  const settings = Object.entries(flags).map(([key, value]) => {
+    const setting = { key: mainNameOf(key), value: value.trim(), where: COMMAND_LINE };
     checkKnown(setting);
     return setting;
   });
+  return withoutRepeats(settings);
+}
+
+function mainNameOf(key: string): string {
+  return Object.hasOwn(OTHER_NAMES, key) ? (OTHER_NAMES[key] as string) : key;
 }
 
 function checkKnown({ key, where }: Setting, file?: ConfigFile): void {

@@ -10,6 +10,7 @@ const PATH_KEYS: ReadonlySet<string> = new Set([
   "collector_datadir",
   "data_dirs",
   "hadoop.conf.dir",
+  "internal_secret_file",
   "log_dir",
   "password_file",
   "proxy_password_file",

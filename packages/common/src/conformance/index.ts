@@ -6,4 +6,6 @@ export * from "./kv.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";
 export * from "./net.ts";
+export { TestKeys, testKey } from "./net-keys.ts";
+export type { NetFixture } from "./net-support.ts";
 export * from "./random.ts";

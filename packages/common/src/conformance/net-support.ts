@@ -1,5 +1,5 @@
 import { utf8Bytes, utf8Text } from "../bytes.ts";
-import type { Clock, Connection, Listener, ListenOptions, Net, ServiceHandlers } from "../ports/index.ts";
+import type { Clock, Connection, Listener, ListenOptions, Net, PeerKeys, ServiceHandlers } from "../ports/index.ts";
 import { type Disposable, HANG_LIMIT_MS } from "./support.ts";
 
 /** The network under test. Time must advance automatically while a test waits. */
@@ -40,10 +40,11 @@ export function dial(
   { net, host }: NetFixture,
   port: number,
   metadata: Readonly<Record<string, string>> = {},
+  keys?: PeerKeys,
 ): Connection {
   return net.connect(
     { host, port },
-    { service: SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs: HANG_LIMIT_MS },
+    { service: SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs: HANG_LIMIT_MS, keys },
   );
 }
 

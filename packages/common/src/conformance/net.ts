@@ -1,6 +1,7 @@
 import { describe } from "vitest";
 import { connections } from "./net-connections.ts";
 import { duplexEnds, duplexOrder } from "./net-duplex.ts";
+import { peerKeys } from "./net-keys.ts";
 import { gracefulStops, lateAnswers } from "./net-late-answers.ts";
 import { serverStreams } from "./net-server-stream.ts";
 import type { NetFixture } from "./net-support.ts";
@@ -19,4 +20,9 @@ export function netConformance(name: string, make: () => Promise<NetFixture>): v
     describe("duplex streams: late answers", () => lateAnswers(given));
     describe("the grace of a close", () => gracefulStops(given));
   });
+}
+
+/** Registers the tests of a Net that connects nodes. */
+export function peerKeyConformance(name: string, make: () => Promise<NetFixture>): void {
+  describe(`Net with pre-shared keys: ${name}`, () => peerKeys(fixture(make)));
 }

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { hasCode, RingtideError } from "../errors.ts";
+import { isToken } from "../privileges.ts";
 import { askSecret, hasTerminal } from "./ask-secret.ts";
 import { diskError } from "./disk-errors.ts";
 
@@ -13,7 +14,8 @@ export const CREDENTIAL_FLAGS = {
   user: { alias: "u", type: "string", describe: "user name (or RINGTIDE_USER)" },
   password: {
     type: "string",
-    describe: "password (or -pw, RINGTIDE_PASSWORD); prompted for if omitted. The flag is visible in the process list",
+    describe:
+      "password or token (or -pw, RINGTIDE_PASSWORD); prompted for if omitted. The flag is visible in the process list",
   },
   "password-file": {
     type: "string",
@@ -27,7 +29,7 @@ interface CredentialValues {
   readonly passwordFile?: string | undefined;
 }
 
-/** The user when only a password is given, as in IoTDB's tools. */
+/** The user when only a password is given, as in IoTDB's tools. A token identifies its user. */
 const DEFAULT_USER = "root";
 
 /** Turns IoTDB's flag -pw into --password: yargs would read it as -p w. */
@@ -53,7 +55,7 @@ export async function readCredentials(
   // RINGTIDE_PASSWORD applies only to RINGTIDE_USER, if that is set.
   const isUsual = usualPassword !== "" && (usualUser === "" || usualUser === named);
   const given = passwordOf(flags) ?? (isUsual ? usualPassword : undefined);
-  if (given !== undefined) return { user: named || DEFAULT_USER, password: given };
+  if (given !== undefined) return { user: named || (isToken(given) ? "" : DEFAULT_USER), password: given };
   if (named === "") return undefined;
   return { user: named, password: hasTerminal() ? await askSecret(`Password of ${named}: `) : "" };
 }
@@ -112,9 +114,12 @@ export function explainRefusal(error: unknown, credentials: Credentials | undefi
 }
 
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
+const BEARER = /^(?:Bearer|Token) +(\S+)$/i;
 
-/** Parses an HTTP basic authentication header. Returns undefined if there is none. */
+/** Parses HTTP basic authentication, or a token after Bearer or Token. Returns undefined if there is neither. */
 export function basicCredentials(authorization: string | undefined): Credentials | undefined {
+  const token = BEARER.exec(authorization ?? "")?.[1] ?? "";
+  if (isToken(token)) return { user: "", password: token };
   const encoded = BASIC.exec(authorization ?? "")?.[1];
   if (encoded === undefined) return undefined;
   const [user = "", ...rest] = Buffer.from(encoded, "base64").toString("utf8").split(":");

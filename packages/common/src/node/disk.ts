@@ -26,6 +26,7 @@ import {
   syncNeedsWriteAccess,
 } from "./platform/files.ts";
 import { PLATFORM, type Platform } from "./platform/platform.ts";
+import { protectFile } from "./private-files.ts";
 
 /**
  * Called when an fdatasync or fsync is passed to the kernel. The returned function is called once, when the sync has
@@ -294,8 +295,8 @@ class NodeDisk implements Disk {
     return this.#openWith(path, OPEN_FLAGS[mode]);
   }
 
-  async #openWith(path: string, flags: number): Promise<NodeFile> {
-    const handle = await this.#retried("open", path, () => open(path, flags));
+  async #openWith(path: string, flags: number, mode?: number): Promise<NodeFile> {
+    const handle = await this.#retried("open", path, () => open(path, flags, mode));
     return new NodeFile(handle, path, this.#observer, this.#platform);
   }
 
@@ -304,13 +305,15 @@ class NodeDisk implements Disk {
     return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
   }
 
-  async replaceFile(path: string, content: Uint8Array): Promise<void> {
+  async replaceFile(path: string, content: Uint8Array, { isPrivate } = { isPrivate: false }): Promise<void> {
     // The counter restarts at 0 in each process, so concurrent calls use different files, and temporary files left by a
     // crash are eventually overwritten.
     const temporary = `${path}.${this.#replacements++}.tmp`;
     try {
-      const file = await this.#openWith(temporary, constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC);
+      const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC;
+      const file = await this.#openWith(temporary, flags, isPrivate ? 0o600 : undefined);
       try {
+        if (isPrivate) await protectFile(temporary, this.#platform);
         await file.write([content], 0);
         await file.datasync();
       } finally {

@@ -14,6 +14,7 @@ export * from "./logger.ts";
 export { machineMemory, openFileLimit } from "./machine-limits.ts";
 export * from "./metrics.ts";
 export * from "./nodes-to-ask.ts";
+export { isOwnMachine } from "./own-machine.ts";
 export * from "./passwords.ts";
 export * from "./platform/detached.ts";
 export { hasFileModes, hasProcFileSystem, removeFileSync, retrySync, syncNeedsWriteAccess } from "./platform/files.ts";

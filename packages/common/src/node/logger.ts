@@ -4,6 +4,7 @@ import { type Logger as Pino, pino } from "pino";
 import { RingtideError } from "../errors.ts";
 import type { LogFields, Logger } from "../ports/index.ts";
 import { printable } from "../printable.ts";
+import { withoutTokens } from "../privileges.ts";
 import { diskError, hasErrno } from "./disk-errors.ts";
 import { hasNonBlockingDescriptors, hasProcFileSystem } from "./platform/files.ts";
 
@@ -118,7 +119,8 @@ class LogDestination {
 
   write(json: string): void {
     // JSON may contain characters that some readers treat as line breaks, and terminals as control sequences.
-    const line = `${printable(json.slice(0, -1))}\n`;
+    // A client can send its token in any field, such as the user name or a statement.
+    const line = `${printable(withoutTokens(json.slice(0, -1)))}\n`;
     const waiting = this.#linesLength + this.#partsLength + this.#bytesUnderWay;
     // After dropping lines, halve the limit. Otherwise written and dropped lines would alternate.
     if (waiting + line.length > (this.#lost > 0 ? MAX_WAITING_BYTES / 2 : MAX_WAITING_BYTES)) {

@@ -1,4 +1,4 @@
-import { createHmac, randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
+import { createHmac, hash, randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
 import { RingtideError } from "../errors.ts";
 import type { Passwords } from "../ports/index.ts";
 import { saltOf } from "../privileges.ts";
@@ -36,6 +36,7 @@ export const scryptPasswords: Passwords = {
     return timingSafeEqual(await keyOf(password, salt, costs), expected);
   },
   markOf: (...texts) => createHmac("sha256", MARK_KEY).update(JSON.stringify(texts)).digest("base64"),
+  hashOfToken: (token) => hash("sha256", token, "base64url"),
 };
 
 function keyOf(password: string, salt: string, costs: ScryptOptions): Promise<Buffer> {

@@ -49,8 +49,11 @@ export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   /** Reads a whole file. For small files. */
   readFile(path: string): Promise<Uint8Array>;
-  /** Creates `path` or replaces its content, durably. After a crash the file has either the old or the new content. */
-  replaceFile(path: string, content: Uint8Array): Promise<void>;
+  /**
+   * Creates `path` or replaces its content, durably. After a crash the file has either the old or the new content. Only
+   * its owner can read a private file.
+   */
+  replaceFile(path: string, content: Uint8Array, options?: { readonly isPrivate: boolean }): Promise<void>;
   /** Windows refuses to replace a directory or an open file, and to rename a directory that contains an open file. */
   rename(from: string, to: string): Promise<void>;
   /** Creates a hard link. Both names must be on the same file system. */

@@ -4,6 +4,36 @@ export interface Address {
   readonly port: number;
 }
 
+/** A pre-shared key, with which both ends of a connection prove that they belong to the cluster and encrypt it. */
+export interface PeerKey {
+  /** The public name of the key, which the caller sends unencrypted: at most 64 letters and digits. */
+  readonly id: string;
+  /** 32 bytes. */
+  readonly bytes: Uint8Array;
+  /** A port accepts this key only from its own machine. */
+  readonly isLocalOnly: boolean;
+}
+
+/**
+ * The keys of a node's internal ports and calls. When they change, ports close the connections that they would no
+ * longer accept, and new calls use a connection with the new `calling` key. Running calls keep their connection.
+ */
+export interface PeerKeys {
+  /**
+   * The key for outgoing connections. Without one, they use the protocol of 0.6.0. A failed handshake never falls back
+   * to that: calls fail with NET_UNREACHABLE, and the detail `keyProblem` has a `KeyProblem`.
+   */
+  readonly calling: PeerKey | undefined;
+  readonly accepted: readonly PeerKey[];
+  /** If false, calls in the protocol of 0.6.0 fail with UNAUTHENTICATED before they reach `authorize`. */
+  readonly acceptsOldProtocol: boolean;
+  /** Calls the listener after each change, until the returned function is called. */
+  onChange(listener: () => void): () => void;
+}
+
+/** `refused`: the peer does not accept the key. `unsupported`: the peer is no internal port of 0.7.0 or later. */
+export type KeyProblem = "refused" | "unsupported";
+
 /** Describes the caller of a request. Every handler receives it. */
 export interface Caller {
   /** The caller's address for log lines, as `host:port`. */
@@ -13,6 +43,8 @@ export interface Caller {
    * session.
    */
   readonly metadata: Readonly<Record<string, string>>;
+  /** The id of the `PeerKey` that the caller has proved to know, if any. */
+  readonly keyId?: string | undefined;
 }
 
 /**
@@ -74,6 +106,8 @@ export interface ListenOptions {
   readonly thriftCallers?: string;
   /** Methods that are served even if the open file limit leaves no room for more clients. */
   readonly operatorMethods?: readonly string[];
+  /** Set for an internal port. */
+  readonly keys?: PeerKeys | undefined;
   /** Called before any handler. Throws to refuse the call. */
   readonly authorize?: (caller: Caller) => void;
 }
@@ -98,6 +132,8 @@ export interface ConnectOptions {
    * intervals, so a new attempt finds a machine that has returned sooner than a long one does.
    */
   readonly tcpTimeoutMs?: number | undefined;
+  /** Set for calls to an internal port. */
+  readonly keys?: PeerKeys | undefined;
 }
 
 /**

@@ -14,4 +14,6 @@ export interface Passwords {
    * computed by another process.
    */
   markOf(...texts: readonly string[]): string;
+  /** Returns the SHA-256 of a token. A random value needs neither a salt nor a slow hash. */
+  hashOfToken(token: string): string;
 }

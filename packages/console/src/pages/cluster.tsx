@@ -120,9 +120,11 @@ function Changes({ login, cluster }: { readonly login: ConsoleLogin; readonly cl
     <details class="commands">
       <summary>Add or remove a node</summary>
       <p>
-        On the new machine, set <code>cluster_rpc_ip</code>, and copy <code>seed_nodes</code>, <code>cluster_name</code>{" "}
-        and <code>internal_secret</code> from a running node. Then run:
+        On the new machine, set <code>cluster_rpc_ip</code>, and copy <code>seed_nodes</code> and{" "}
+        <code>cluster_name</code> from a member. Set <code>internal_secret</code> to what this prints on a member:
       </p>
+      <Code text="sbin/secret.sh --data DATA_DIRECTORY" />
+      <p>Then run on the new machine:</p>
       <Code text="sbin/add-node.sh" />
       <p>For a cluster that runs on one machine:</p>
       <Code text="sbin/local-cluster.sh add --dir DIRECTORY" />

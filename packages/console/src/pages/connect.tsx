@@ -38,7 +38,7 @@ export function ConnectPage(): JSX.Element {
         ))}
         <p class="muted">
           Written data appears in the <a href={href("explorer")}>explorer</a>.
-          {!login.hasPassword && " Until root has a password, only the node's own machine can use HTTP and MQTT."}
+          {!login.hasPassword && " Until root has a password, only the node's own machine can connect without one."}
         </p>
       </Card>
       {login.may.monitor && <Protocols />}

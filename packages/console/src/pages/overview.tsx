@@ -24,7 +24,7 @@ import { FiringSummary } from "./firing-alerts.tsx";
 
 /** The problems that affect reads, writes or stored data now. They come first, in red. */
 const URGENT =
-  /^(node-(down|stale)|certificate-(expired|not-yet-valid|rejected)|open-file-limit|no-leader|link-broken|disk-(full|hangs)|replica-(stopped|out)|repair-blocked|files-damaged|state-differs)$/;
+  /^(node-(down|stale)|certificate-(expired|not-yet-valid|rejected)|open-file-limit|no-leader|link-broken|disk-(full|hangs|share)|series-limit|replica-(stopped|out)|repair-blocked|files-damaged|state-differs)$/;
 
 const NAMED_GROUPS = 8;
 const GIB = 2 ** 30;

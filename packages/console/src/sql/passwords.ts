@@ -1,5 +1,5 @@
 /*
- * Removes passwords from text that is saved or shared. The node's `withoutPasswords` is not enough for the text of a
+ * Removes passwords and tokens from text that is saved or shared. The node's `withoutPasswords` is not enough for the text of a
  * tab: the node may be away, and a password may be in a comment, or follow a statement whose semicolon is missing.
  */
 
@@ -21,8 +21,11 @@ const BEFORE_PASSWORD = new RegExp(
 /** Only a semicolon at the end of a line ends the statement, since one inside a line may be part of the password. */
 const REST_OF_STATEMENT = /(?:[^;'"]+|'(?:[^'\\]+|\\.)*'?|"(?:[^"\\]+|\\.)*"?|;(?![ \t]*$))*/msy;
 const REST_OF_COMMENT = /.*(?:\n[ \t]*--.*)*/y;
+/** The form that `isToken` accepts on the node. */
+const TOKEN = /rt_[0-9A-Za-z]{40,}/g;
 
-export function withoutPasswords(text: string): string {
+export function withoutPasswords(typed: string): string {
+  const text = typed.replace(TOKEN, "rt_***");
   let kept = "";
   let at = 0;
   for (const { index, 0: head } of text.matchAll(BEFORE_PASSWORD)) {

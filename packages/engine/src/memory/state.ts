@@ -189,11 +189,12 @@ function readOutcome(reader: ByteReader): ApplyOutcome {
   return { ok: false, code, message: reader.text() };
 }
 
+/** It must not name the session: whoever knows an id can use up its request numbers, and listeners share ids among users. */
 function unknown(request: RequestId): ApplyOutcome {
   return {
     ok: false,
     code: "OUTCOME_UNKNOWN",
-    message: `request ${request.sequence} of session ${request.session} arrived too late: its outcome is no longer remembered`,
+    message: `request ${request.sequence} arrived too late: its outcome is no longer remembered`,
   };
 }
 

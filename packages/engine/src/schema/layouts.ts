@@ -41,6 +41,8 @@ export class Layout {
   readonly users: number[] = [0];
   #positions: Map<string, number> | undefined;
   #sorted: readonly number[] | undefined;
+  /** For each n: the `nameWeight` of the first n names. Undefined until a name is long. */
+  #nameWeights: number[] | undefined;
 
   constructor(key: number) {
     this.key = key;
@@ -65,6 +67,11 @@ export class Layout {
     return this.#sorted;
   }
 
+  /** The sum of `nameWeight` over the first `count` names. */
+  nameWeightOf(count: number): number {
+    return this.#nameWeights?.[count] ?? 0;
+  }
+
   has(position: number, name: string, format: Format): boolean {
     if (position >= this.names.length || this.names[position] !== name) return false;
     return isSameFormat(this.formats[position] as Format, format);
@@ -73,6 +80,9 @@ export class Layout {
   push(name: string, format: SharedFormat, hash: number): void {
     if (format.template !== undefined && this.templateAt < 0) this.templateAt = this.names.length;
     this.#positions?.set(name, this.names.length);
+    const weight = nameWeight(name);
+    if (weight > 0) this.#nameWeights ??= this.hashes.map(() => 0);
+    this.#nameWeights?.push(this.nameWeightOf(this.names.length) + weight);
     this.names.push(name);
     this.formats.push(format);
     this.hashes.push(hash);
@@ -92,6 +102,7 @@ export class Layout {
     this.formats = this.formats.slice(0, count);
     this.hashes.length = count + 1;
     this.users.length = count + 1;
+    this.#nameWeights = this.#nameWeights?.slice(0, count + 1);
     if (this.templateAt >= count) this.templateAt = -1;
     this.#positions = undefined;
     this.#sorted = undefined;

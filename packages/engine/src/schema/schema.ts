@@ -9,6 +9,7 @@ import { nameWeight } from "./name-sizes.ts";
 import { SharedPairs } from "./pairs.ts";
 import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
+import { TenantCounts } from "./tenant-counts.ts";
 import { SchemaVersions } from "./versions.ts";
 
 export type { Device };
@@ -29,6 +30,7 @@ export class Schema implements OwnSchema {
   readonly #layouts = new Layouts();
   readonly #pairs = new SharedPairs();
   readonly #tags = new TagIndex();
+  readonly #tenants = new TenantCounts();
   #deviceBytes = 0;
   #nameWeight = 0;
   #aliasCount = 0;
@@ -62,11 +64,15 @@ export class Schema implements OwnSchema {
   }
 
   get sizeBytes(): number {
-    return this.#deviceBytes + this.#layouts.sizeBytes + this.#tags.sizeBytes;
+    return this.#deviceBytes + this.#layouts.sizeBytes + this.#tags.sizeBytes + this.#tenants.sizeBytes;
   }
 
   get nameWeight(): number {
     return this.#nameWeight + this.#layouts.nameWeight;
+  }
+
+  seriesByTenant(): Iterable<readonly [tenant: string, series: number]> {
+    return this.#tenants.list(this.#layouts.nameWeight);
   }
 
   /** True if an INT64 series was INT32 before. */
@@ -191,6 +197,7 @@ export class Schema implements OwnSchema {
     this.#aliasCount += sign * device.aliasCount;
     this.#deviceBytes += sign * device.sizeBytes;
     this.#nameWeight += sign * nameWeight(device.path);
+    this.#tenants.count(device, sign);
   }
 
   /** Interns the properties of a series, and adds it to the tag index. Returns undefined if it has none. */

@@ -92,7 +92,11 @@ export async function setPassword(statement: StatementOf<"setPassword">, context
   const { isOpen } = await accessFor(context, needsOf(statement, context.caller.principal.name), user);
   checkPassword(password);
   // The audit log would hide everything after PASSWORD, including the user.
-  await context.perform({ kind, user, password }, `ALTER USER ${JSON.stringify(user)} SET PASSWORD '***'`);
+  const result = await context.perform(
+    { kind, user, password },
+    `ALTER USER ${JSON.stringify(user)} SET PASSWORD '***'`,
+  );
+  if (result.kind === "done") for (const note of result.notes ?? []) context.warn(note);
   if (isOpen && user === ROOT_USER) context.warn("root now has a password, so all clients must log in");
 }
 

@@ -1,7 +1,7 @@
 /* Chooses among JSON, CSV and MessagePack. */
 
 import { encode } from "@msgpack/msgpack";
-import { bytesText, type Precision, RingtideError } from "@ringtide/common";
+import { bytesText, type Precision, RingtideError, UserShares } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, Route } from "@ringtide/http";
 import { CsvWriter, csvError } from "./csv.ts";
 import { MessagePackWriter } from "./message-pack.ts";
@@ -38,10 +38,10 @@ export function withWriteErrorFormats<Caller>(route: Route<Caller>): Route<Calle
 
 /** Limits the memory of a node's responses that cannot be streamed. */
 export class ResponseMemory {
-  #bytes = 0;
+  readonly #bytes = new UserShares();
 
   /** Returns a function that sets the size of one response. It must be set to 0 in the end, unless `signal` aborts. */
-  account(signal: AbortSignal): (bytes: number) => void {
+  account(user: string, signal: AbortSignal): (bytes: number) => void {
     let heldBytes = 0;
     const release = (): void => hold(0);
     const hold = (bytes: number): void => {
@@ -51,11 +51,11 @@ export class ResponseMemory {
           "QUERY_TOO_LARGE",
           `the MessagePack response exceeds ${bytesText(MAX_RESPONSE_BYTES)}: use chunked=true, or JSON`,
         );
-      if (this.#bytes - heldBytes + counted > MAX_NODE_BYTES)
+      if (counted > heldBytes && this.#bytes.exceeds(user, counted - heldBytes, MAX_NODE_BYTES))
         throw new RingtideError("OVERLOADED", "the node holds too many large MessagePack responses: retry later");
       if (heldBytes === 0 && counted > 0) signal.addEventListener("abort", release);
       if (heldBytes > 0 && counted === 0) signal.removeEventListener("abort", release);
-      this.#bytes += counted - heldBytes;
+      this.#bytes.add(user, counted - heldBytes);
       heldBytes = counted;
     };
     return hold;

@@ -76,7 +76,7 @@ async function answer(
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
   refuseWritesFromPages(request, statements);
-  const hold = memory.account(request.signal);
+  const hold = memory.account(caller.principal.name, request.signal);
   const writer = writerFor(asked, caller.node.cluster.record.precision, hold);
   const execution = new Execution({ host, names, caller, asked, writer, signal: request.signal });
   const pieces = execution.pieces(statements);

@@ -74,7 +74,7 @@ export class BodyWrite {
     caller: Caller,
     file: ExportFile,
     unit: TimeUnit,
-    sender: WriteSender = { protocol: "line" },
+    sender: WriteSender = { user: caller.principal.name, protocol: "line" },
   ) {
     this.#parts = parts;
     this.#caller = caller;
@@ -93,7 +93,7 @@ export class BodyWrite {
   async run(chunks: AsyncIterable<Uint8Array>, keepOnly?: (bytes: number) => void): Promise<Report> {
     const { host, writer } = this.#parts;
     const { writeGate, shared } = this.#caller.node.sessions;
-    writeGate.check("line");
+    writeGate.check(this.#sender);
     const { maxBatchBytes } = writer;
     const pieceBytes =
       host.writeThreads === undefined ? Math.min(PIECE_BYTES, maxBatchBytes) : maxBatchBytes / THREAD_PIECES_PER_BATCH;
@@ -277,7 +277,8 @@ export class BodyWrite {
     if (batch.rows === 0) return this.#report.add(0, unparsed);
     const { host, writer } = this.#parts;
     const precision = host.config.timestampPrecision;
-    const { points, refusals, expired } = await writer.write(this.#caller, batch);
+    const { points, refusals, expired, deferred } = await writer.write(this.#caller, batch);
+    if (deferred !== undefined) throw deferred.error;
     const { ttls } = this.#caller.node.cluster.metaState;
     const tooOld = expired === undefined ? [] : expiredLines(batch, refusals, { expired, ttls, precision });
     const losses: Loss[] = [...unparsed, ...refusals, ...tooOld];

@@ -101,6 +101,7 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
   const policy = query.get("rp") ?? "";
   const file = new ExportFile(database, policy, caller.node.cluster.metaState.policies.pathOf(database, policy));
   const body = new BodyWrite(parts, caller, file, unit, {
+    user: caller.principal.name,
     protocol: "line",
     abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
   });

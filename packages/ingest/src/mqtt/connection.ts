@@ -38,7 +38,6 @@ const DECODERS: Readonly<Record<Version, Decoder>> = { 3: new Decoder(3), 4: new
 export interface Link {
   /** The client's address, as `host:port`. */
   readonly from: string;
-  readonly isLocal: boolean;
   /** Returns false if the client reads too slowly. `Connection.drained` is called when it has caught up. */
   write(bytes: Uint8Array): boolean;
   pause(): void;
@@ -59,8 +58,8 @@ export interface ConnectionHost {
   readonly clock: Clock;
   /** Checks the credentials. The result takes over the client's identifier and session when it is called. */
   logIn(connection: Connection, packet: IConnectPacket): Promise<() => Admission>;
-  /** Changes the count of buffered bytes, and returns false if that is above the node's limit. */
-  hold(moreBytes: number): boolean;
+  /** Changes the count of a user's buffered bytes, and returns false if the node's limit refuses that user. */
+  hold(user: string, moreBytes: number): boolean;
   /** `error` is undefined if the client ended the connection. */
   ended(connection: Connection, error: RingtideError | undefined): void;
 }
@@ -198,6 +197,11 @@ export class Connection implements Sender {
     this.#heardMs = nowMs;
   }
 
+  /** Empty until the login. */
+  get #user(): string {
+    return this.#client?.queue.caller.principal.name ?? "";
+  }
+
   /** Pauses or resumes the socket, and counts the buffered bytes against the node's limit. */
   #regulate(): void {
     const { heldBytes, unreadBytes } = this.#frames;
@@ -208,7 +212,7 @@ export class Connection implements Sender {
     const bytes = heldBytes === 0 ? 0 : CONNECTION_BYTES + heldBytes + (mustPause ? PIECE_BYTES : 0);
     const moreBytes = bytes - this.#heldBytes;
     this.#heldBytes = bytes;
-    if (this.#host.hold(moreBytes)) return;
+    if (this.#host.hold(this.#user, moreBytes)) return;
     // The connection limit bounds what small senders hold, as long as they are connected.
     if (this.#hasHungUp || (moreBytes > 0 && heldBytes > SMALL_BYTES))
       throw new RingtideError("OVERLOADED", "too many MQTT messages wait on this node: retry later");
@@ -228,7 +232,9 @@ export class Connection implements Sender {
 
   #accept({ client, isSessionPresent, assignedId }: Admission): void {
     this.#state = "open";
+    this.#host.hold(this.#user, -this.#heldBytes);
     this.#client = client;
+    this.#host.hold(this.#user, this.#heldBytes);
     this.#heardMs = this.#host.clock.monotonicMs();
     this.#send({
       cmd: "connack",
@@ -341,7 +347,7 @@ export class Connection implements Sender {
     this.#state = "ended";
     this.#closingError = error;
     this.#dropUnread();
-    this.#host.hold(-this.#heldBytes);
+    this.#host.hold(this.#user, -this.#heldBytes);
     this.#client?.abandon();
     if (!this.#hasHungUp) this.link.end();
     this.#host.ended(this, error);

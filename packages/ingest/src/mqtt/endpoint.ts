@@ -1,6 +1,5 @@
 import { createServer, type Socket } from "node:net";
 import { type Clock, RingtideError } from "@ringtide/common";
-import { isSameMachine } from "@ringtide/http";
 import { remoteOf, TLS_ONLY } from "@ringtide/rpc";
 import type { Endpoint, EndpointHost, OpenEndpoint } from "@ringtide/session";
 import type { Connection, Link } from "./connection.ts";
@@ -68,7 +67,6 @@ function serve(socket: Socket, connection: Connection): void {
 function linkOf(socket: Socket, clock: Clock): Link {
   return {
     from: remoteOf(socket),
-    isLocal: isSameMachine(socket),
     // After the client's FIN, a write would destroy the socket along with what it has not delivered yet.
     write: (bytes) => !socket.writable || socket.write(bytes),
     pause: () => void socket.pause(),

@@ -1,12 +1,12 @@
 import {
   ByteCache,
-  ENDPOINTS,
   hasCode,
   hexText,
   isTransient,
   memoryShares,
-  RingtideError,
+  type RingtideError,
   type Timer,
+  UserShares,
 } from "@ringtide/common";
 import type { Caller, EndpointHost } from "@ringtide/session";
 import type { IConnectPacket } from "mqtt-packet";
@@ -43,7 +43,7 @@ export class MqttListener {
   readonly #queues = new Map<string, WriteQueue>();
   readonly #stopping = new AbortController();
   #queueParts: QueueParts | undefined;
-  #heldBytes = 0;
+  readonly #heldBytes = new UserShares();
   #check: Timer | undefined;
   #onEmpty: (() => void) | undefined;
 
@@ -58,9 +58,9 @@ export class MqttListener {
     const host: ConnectionHost = {
       clock: this.#host.clock,
       logIn: (connection, packet) => (refusal ? Promise.reject(refusal) : this.#logIn(connection, packet)),
-      hold: (moreBytes) => {
-        this.#heldBytes += moreBytes;
-        return this.#heldBytes <= MAX_HELD_BYTES;
+      hold: (user, moreBytes) => {
+        this.#heldBytes.add(user, moreBytes);
+        return !this.#heldBytes.exceeds(user, 0, MAX_HELD_BYTES);
       },
       ended: (connection, error) => this.#ended(connection, error),
     };
@@ -80,15 +80,10 @@ export class MqttListener {
 
   async #logIn(connection: Connection, packet: IConnectPacket): Promise<() => Admission> {
     requireSupported(packet);
-    const { from, isLocal } = connection.link;
+    const { from } = connection.link;
     const node = this.#host.serving();
     const password = UTF8.decode(packet.password);
     const principal = await node.sessions.logIn({ user: packet.username ?? "", password, from, endpoint: "mqtt" });
-    if (principal.credential === undefined && !isLocal && this.#host.config.httpNeedsPassword)
-      throw new RingtideError(
-        "NO_PERMISSION",
-        `root has its initial password, so ${ENDPOINTS.mqtt.port} serves only this machine: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false`,
-      );
     node.sessions.noteLogIn(principal);
     return () => this.#admit(connection, packet, { node, principal });
   }
@@ -174,8 +169,9 @@ export class MqttListener {
   }
 }
 
+/** The connections of a queue end together, so each token has its own. */
 function queueKey({ principal }: Caller): string {
-  return `${principal.name}\0${principal.credential}`;
+  return `${principal.name}\0${principal.token?.hash ?? principal.credential}`;
 }
 
 function requireSupported({ protocolVersion, clientId, clean, properties }: IConnectPacket): void {

@@ -19,6 +19,12 @@ const LONGEST_PAUSE_MS = 1000;
 
 export type Reports = Pick<Port["reports"], "log" | "garbage">;
 
+/** The messages of a write that were not written, and the reason. */
+interface Failure {
+  readonly error: RingtideError;
+  readonly receipts: readonly Receipt[];
+}
+
 /** What all queues of a node share. */
 export interface QueueParts {
   readonly host: EndpointHost;
@@ -164,20 +170,25 @@ export class WriteQueue {
     gathering.report(host.protocols);
     const writing = this.#write(gathering);
     this.#wake();
-    const error = await writing;
+    const failure = await writing;
     total.bytes -= sizeBytes;
     this.obstacle = undefined;
     this.#awaited.clear();
     const senders = new Set<Sender>();
     for (const receipt of gathering.receipts) {
-      receipt.isDone = error === undefined;
+      receipt.isDone = true;
       senders.add(receipt.sender);
     }
+    const failed = new Set<Sender>();
+    for (const receipt of failure?.receipts ?? []) {
+      receipt.isDone = false;
+      failed.add(receipt.sender);
+    }
     for (const sender of senders) if (this.#senders.has(sender)) this.#awaited.add(sender);
-    this.#log(gathering, error);
+    this.#log(gathering, failure);
     this.#state = "idle";
     this.#schedule();
-    if (error !== undefined) for (const sender of senders) sender.fail(error);
+    if (failure !== undefined) for (const sender of failed) sender.fail(failure.error);
     this.#wake();
     for (const sender of senders) sender.proceed();
   }
@@ -195,8 +206,11 @@ export class WriteQueue {
     return this.#parts.host.clock.monotonicMs();
   }
 
-  /** Retries until the oldest message has waited too long. Returns the error if the messages were not written. */
-  async #write(gathering: Gathering): Promise<RingtideError | undefined> {
+  /**
+   * Retries until the oldest message has waited too long. Messages for a tenant without disk space fail at once, because
+   * those of other tenants would wait behind them.
+   */
+  async #write(gathering: Gathering): Promise<Failure | undefined> {
     const { host, writer, stopping, payloads } = this.#parts;
     const { receipts } = gathering;
     const { arrivedMs, sender } = receipts[0] as Receipt;
@@ -210,25 +224,31 @@ export class WriteQueue {
         }
         const { batch } = gathering;
         if (batch.rows === 0) break;
-        const { refusals } = await writeGate.run({ protocol: "mqtt" }, batch.sizeBytes, () =>
-          writer.write(caller, batch),
+        const { refusals, deferred } = await writeGate.run(
+          { user: caller.principal.name, protocol: "mqtt" },
+          batch.sizeBytes,
+          () => writer.write(caller, batch),
         );
         for (const refusal of refusals) (receipts[refusal.origin] as Receipt).refusal ??= refusal;
-        break;
+        if (deferred === undefined) break;
+        const { error, origins } = deferred;
+        host.calls.failed(error);
+        host.protocols.refused("mqtt", error.code, origins.size, error.message);
+        return { error, receipts: receipts.filter((_, origin) => origins.has(origin)) };
       } catch (thrown) {
         const error = asRingtideError(thrown);
         host.calls.failed(error);
         if (this.obstacle === undefined) host.protocols.refused("mqtt", error.code, receipts.length, error.message);
         this.obstacle = error;
         const leftMs = arrivedMs + STALL_MS - host.clock.monotonicMs();
-        if (hasCode(error, "UNAUTHENTICATED") || leftMs <= 0 || stopping.aborted) return error;
+        if (hasCode(error, "UNAUTHENTICATED") || leftMs <= 0 || stopping.aborted) return { error, receipts };
         await sleep(host.clock, Math.min(pauseMs, leftMs));
       }
     }
     return undefined;
   }
 
-  #log({ receipts }: Gathering, error: RingtideError | undefined): void {
+  #log({ receipts }: Gathering, failure: Failure | undefined): void {
     const { reports } = this.#parts;
     const user = this.caller.principal.name;
     const refused = receipts.filter(({ refusal }) => refusal !== undefined);
@@ -243,9 +263,9 @@ export class WriteQueue {
         problem,
       });
     }
-    if (error === undefined) return;
-    const dropped = receipts.filter(({ qos }) => qos === 0).map(({ topic }) => topic);
-    this.countDropped(dropped, error);
+    if (failure === undefined) return;
+    const dropped = failure.receipts.filter(({ qos }) => qos === 0).map(({ topic }) => topic);
+    this.countDropped(dropped, failure.error);
   }
 }
 

@@ -8,8 +8,9 @@ import {
   isTransient,
   MAX_PATH_LENGTH,
   Pacer,
-  type RingtideError,
+  RingtideError,
   splitSeries,
+  tenantOf,
 } from "@ringtide/common";
 import { type DeviceBlock, LAST_TICKS } from "@ringtide/engine";
 import {
@@ -65,6 +66,8 @@ export interface BatchOutcome {
   /** The values that can never be written, in the order of their origins. */
   readonly refusals: readonly Refusal[];
   readonly expired: ExpiredRows | undefined;
+  /** The rows of tenants without disk space. Their senders must keep them, and send them again. */
+  readonly deferred: { readonly error: RingtideError; readonly origins: ReadonlySet<number> } | undefined;
 }
 
 interface BatchWriteParts extends SharedWrite {
@@ -97,6 +100,7 @@ export class BatchWrite {
   #rows = 0;
   #points = 0;
   #expired: ExpiredRows | undefined;
+  #deferred: { readonly error: RingtideError; readonly origins: Set<number> } | undefined;
   /** This node's replicas may lag, so their schema refuses values only after a leader has refused some. */
   #trustsReplicas = false;
   /** Only the first attempt waits for `commit_delay_ms`. MQTT has held its messages for that long already. */
@@ -120,7 +124,7 @@ export class BatchWrite {
       await allEnded([this.#writeUnchanged(usual), this.#writeByDevice(other)]);
     }
     const refusals = this.#refusals.sort((a, b) => a.origin - b.origin);
-    return { rows: this.#rows, points: this.#points, refusals, expired: this.#expired };
+    return { rows: this.#rows, points: this.#points, refusals, expired: this.#expired, deferred: this.#deferred };
   }
 
   /** Returns the devices that become tablets, or whose values probably do not have the types of their series. */
@@ -370,6 +374,7 @@ export class BatchWrite {
   /** Finds the values that caused an error, and writes the others. */
   async #recover(devices: readonly DeviceValues[], error: RingtideError, round: number): Promise<void> {
     const { code } = error;
+    if (code === "DISK_FULL") return this.#write(this.#withoutTenant(devices, error), round);
     if ((code === "TYPE_MISMATCH" || code === "VALUE_OUT_OF_RANGE") && round < MAX_TYPE_ROUNDS) {
       this.#trustsReplicas = true;
       // An error that names no series means that one was created concurrently. The next attempt names it.
@@ -388,6 +393,17 @@ export class BatchWrite {
     const pieces = (code === "TABLET_TOO_LARGE" ? values.splitRows() : undefined) ?? values.splitFields();
     if (pieces === undefined) values.refuseAll(error);
     for (const piece of pieces ?? [values]) await this.#write([piece], 0);
+  }
+
+  /** Defers the rows of the tenant that has no disk space, and returns the other devices. */
+  #withoutTenant(devices: readonly DeviceValues[], error: RingtideError): readonly DeviceValues[] {
+    const { own, others = [] } = Object.groupBy(devices, ({ device }) =>
+      tenantOf(device) === error.details["tenant"] ? "own" : "others",
+    );
+    if (own === undefined) throw error;
+    this.#deferred ??= { error, origins: new Set() };
+    for (const { rows } of own) for (const row of rows) this.#deferred.origins.add(this.#batch.origins[row] as number);
+    return others;
   }
 
   /** Records the types that an error reports. Returns true if one was new. */
@@ -472,9 +488,12 @@ export function timeProblem(batch: ParsedRows, row: number, config: Config): Rea
   return { code: "TIME_OUT_OF_RANGE", message };
 }
 
-/** Returns an error that is about the values. Throws any other, which fails the whole write. */
+/** Returns an error that is about some of the values, or about one tenant. Throws any other, which fails the whole write. */
 function lasting(thrown: unknown): RingtideError {
   const error = asRingtideError(thrown);
+  // If another group has taken its part, the refusal is the cause of OUTCOME_UNKNOWN.
+  for (let cause: unknown = error; cause instanceof RingtideError; cause = cause.cause)
+    if (cause.code === "DISK_FULL" && cause.details["tenant"] !== undefined) return cause;
   if (isTransient(error) || (error.spec.judges === undefined && error.code !== "NO_PERMISSION")) throw error;
   return error;
 }

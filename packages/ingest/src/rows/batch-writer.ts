@@ -25,7 +25,7 @@ export class BatchWriter {
   }
 
   /**
-   * Resolves when every value is committed or refused for good. Rejects if some may be written later; the caller counts
+   * Resolves when every value is committed, refused for good, or deferred. Rejects if some may be written later; the caller counts
    * that error, and may write the batch again. It can take as long as `write_operation_timeout_ms`, so see
    * `SharedSessions.inTime`. Concurrent batches take effect in any order.
    */

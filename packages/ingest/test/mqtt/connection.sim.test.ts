@@ -63,7 +63,7 @@ describe("CONNECT", () => {
     expect((await node.connect({}, false)).connack).toMatchObject({ returnCode: 5 });
     expect((await node.connect({ ...V5, ...login("root", "root") }, false)).connack).toMatchObject({
       reasonCode: 0x87,
-      properties: { reasonString: expect.stringContaining("http_needs_password") },
+      properties: { reasonString: expect.stringContaining("set-root-password") },
     });
     const open = await TestNode.start(1, { http_needs_password: "false" });
     expect((await open.connect({}, false)).connack).toMatchObject({ returnCode: 0 });
@@ -173,6 +173,10 @@ describe("a connection", () => {
     for (const client of clients) client.connection.receive(start);
     expect(clients.filter(({ isEnded }) => isEnded).length).toBe(7);
     expect(await (await node.connect()).ask(publish("small/v", "1"))).toMatchObject({ cmd: "puback" });
+    await node.sql("CREATE USER bob 'a long password'");
+    const ofAnotherUser = await node.connect({ username: "bob", password: Buffer.from("a long password") });
+    ofAnotherUser.connection.receive(start);
+    expect(ofAnotherUser.isEnded).toBe(false);
   });
 });
 

@@ -64,7 +64,10 @@ export class TestNode {
         isOutdated: () => false,
         verify: async (password: string, credential: string) => password === credential,
         markOf: (...texts: string[]) => JSON.stringify(texts),
+        hashOfToken: (token: string) => [...token].reverse().join(""),
       },
+      needsPassword: config.needsPassword,
+      isOwnMachine: (host: string) => host !== "192.0.2.2",
       audit: () => undefined,
     } as unknown as SessionServiceOptions);
     const add = (what: string, count: number, example = "") => {
@@ -145,8 +148,7 @@ export class TestClient {
     // A mutated CONNECT packet may name another version, whose response this parser cannot read.
     parser.on("error", (error) => this.received.push({ cmd: "auth", reasonCode: -1, ...{ error } }));
     this.connection = node.listener.accept({
-      from: "192.0.2.1:50000",
-      isLocal,
+      from: isLocal ? "192.0.2.1:50000" : "192.0.2.2:50000",
       write: (bytes) => {
         parser.parse(Buffer.from(bytes));
         return this.isReading;

@@ -1,4 +1,4 @@
-import { assert, inTurns, randomId } from "@ringtide/common";
+import { assert, inTurns, randomId, type UserShares } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "@ringtide/http";
 import type { Caller, EndpointHost, Session, StatementResult, WriteSender } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
@@ -6,7 +6,7 @@ import { ClientNames } from "../client-names.ts";
 import { Cursor } from "../cursor.ts";
 import { untilAnswered } from "../retries.ts";
 import { Fields } from "./fields.ts";
-import { HeldResult, type ResultMemory, readTable, type Style, type Table } from "./results.ts";
+import { HeldResult, readTable, type Style, type Table } from "./results.ts";
 
 export const DIALECT = "iotdb-1";
 
@@ -29,19 +29,21 @@ export class Call {
   readonly host: EndpointHost;
   readonly request: HttpRequest;
   readonly caller: Caller;
-  readonly sender: WriteSender = {
-    protocol: "rest",
-    abandoned: (isOverloaded: boolean) => this.request.abandoned(isOverloaded),
-  };
-  readonly #memory: ResultMemory;
+  readonly sender: WriteSender;
+  readonly #memory: UserShares;
   #session: Session | undefined;
   #statements = 0;
 
-  constructor(host: EndpointHost, memory: ResultMemory, request: HttpRequest, caller: Caller) {
+  constructor(host: EndpointHost, memory: UserShares, request: HttpRequest, caller: Caller) {
     this.host = host;
     this.#memory = memory;
     this.request = request;
     this.caller = caller;
+    this.sender = {
+      user: caller.principal.name,
+      protocol: "rest",
+      abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
+    };
   }
 
   /** The session for statements. It ends with the request. */
@@ -94,7 +96,7 @@ export class Call {
     const result = await this.perform(statement, sql);
     assert(result.kind === "rows", `${statement.kind} answers with rows`);
     const cursor = new Cursor(result.rows, new ClientNames(statement, result.rows, this.session.dialect.syntax, sql));
-    const held = new HeldResult(this.#memory);
+    const held = new HeldResult(this.#memory, this.caller.principal.name);
     try {
       const table = await readTable(cursor, width ?? cursor.result.columns.length, style, held, this.host.clock);
       return held.response(format(table, cursor.result), this.request.signal);

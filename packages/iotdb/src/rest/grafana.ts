@@ -1,8 +1,8 @@
 import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { HttpResponse } from "@ringtide/http";
+import { changesNothing } from "@ringtide/session";
 import { callOf, type Expression, type Statement } from "@ringtide/sql";
 import { type Column, valuesIn, valueText } from "@ringtide/tsfile";
-import { isQuery, writesAndReturnsRows } from "../queries.ts";
 import { timeLimit } from "../selects.ts";
 import type { Call } from "./call.ts";
 import { MAX_NAMES } from "./fields.ts";
@@ -73,7 +73,7 @@ function onlyReads(): RingtideError {
 export async function variable(call: Call): Promise<HttpResponse> {
   const sql = (await call.fields()).string("sql");
   const statement = await call.parse(sql);
-  if (writesAndReturnsRows(statement.kind) || !isQuery(statement, call.session.dialect)) throw onlyReads();
+  if (!changesNothing(statement)) throw onlyReads();
   return firstColumn(call, statement, sql);
 }
 

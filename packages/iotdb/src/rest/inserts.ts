@@ -35,7 +35,7 @@ type InsertReader = (fields: Fields, quotesKeywords: boolean) => Generator<void,
 /** Decodes an insert request and writes its rows. */
 export async function insert(call: Call, read: InsertReader): Promise<HttpResponse> {
   const { writeGate } = call.caller.node.sessions;
-  const body = await writeGate.receive("rest", () => call.request.text(MAX_BODY_BYTES));
+  const body = await writeGate.receive(call.sender, () => call.request.text(MAX_BODY_BYTES));
   return writeGate.run(call.sender, body.length, () => insertBody(call, body, read));
 }
 

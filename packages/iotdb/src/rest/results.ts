@@ -1,4 +1,4 @@
-import { type Clock, Pacer, RingtideError } from "@ringtide/common";
+import { type Clock, Pacer, RingtideError, type UserShares } from "@ringtide/common";
 import type { HttpResponse } from "@ringtide/http";
 import { type Column, DataType, seriesTypeOf, timeAt, typeName, valuesIn, valueText } from "@ringtide/tsfile";
 import type { Cursor } from "../cursor.ts";
@@ -13,33 +13,30 @@ const MAX_ALL_BYTES = 256 * MIB;
 const SEND_BYTES = 64 * 1024;
 const VALUES_PER_STEP = 8192;
 
-/** Counts the results that a node is building or sending. */
-export class ResultMemory {
-  bytes = 0;
-}
-
-/** The share of one result in the node's `ResultMemory`. */
+/** One result among those that a node is building or sending. */
 export class HeldResult {
-  readonly #all: ResultMemory;
+  readonly #all: UserShares;
+  readonly #user: string;
   #bytes = 0;
 
-  constructor(all: ResultMemory) {
+  constructor(all: UserShares, user: string) {
+    this.#user = user;
     this.#all = all;
   }
 
   /** Counts a part of the result, and returns it. */
   hold(text: string): string {
     this.#bytes += text.length;
-    this.#all.bytes += text.length;
+    this.#all.add(this.#user, text.length);
     if (this.#bytes > MAX_RESULT_BYTES)
       throw new RingtideError("QUERY_TOO_LARGE", `the result exceeds ${MAX_RESULT_BYTES / MIB} MiB: ${ADVICE}`);
-    if (this.#all.bytes > MAX_ALL_BYTES)
+    if (this.#all.exceeds(this.#user, 0, MAX_ALL_BYTES))
       throw new RingtideError("OVERLOADED", `REST results take over ${MAX_ALL_BYTES / MIB} MiB on this node: retry`);
     return text;
   }
 
   release(): void {
-    this.#all.bytes -= this.#bytes;
+    this.#all.add(this.#user, -this.#bytes);
     this.#bytes = 0;
   }
 

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, UserShares } from "@ringtide/common";
 import {
   checksWrites,
   type HttpRequest,
@@ -13,7 +13,6 @@ import { expression, node, variable } from "./grafana.ts";
 import { insert } from "./inserts.ts";
 import { readRecordsRequest } from "./records-request.ts";
 import { failure, success } from "./responses.ts";
-import { ResultMemory } from "./results.ts";
 import { fastLastQuery, nonQuery, query } from "./statements.ts";
 import { readTabletRequest } from "./tablet-request.ts";
 
@@ -42,7 +41,7 @@ const HANDLERS: readonly (readonly [Method, string, Handler])[] = [
 
 /** IoTDB's REST API, and the routes of its Grafana plugin. */
 export function restRoutes(host: EndpointHost): readonly Route<Caller>[] {
-  const memory = new ResultMemory();
+  const memory = new UserShares();
   const errorResponse = (error: RingtideError, status: number) => {
     host.calls.failed(error);
     host.protocols.refused("rest", error.code, 1, error.message);

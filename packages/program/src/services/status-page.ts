@@ -1,12 +1,17 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
-import { asRingtideError, type ErrorCode, printable } from "@ringtide/common";
-import { basicCredentials, type Credentials } from "@ringtide/common/node";
+import { asRingtideError, type ErrorCode, isRelayed, printable } from "@ringtide/common";
+import { basicCredentials, type Credentials, isOwnMachine } from "@ringtide/common/node";
 
 /**
  * Returns the status that a visitor may see, or throws the node's refusal. The export programs have no users of their
  * own, so a node checks the credentials.
  */
-export type StatusFor = (visitor: Credentials | undefined) => Promise<object>;
+export type StatusFor = (visitor: Visitor) => Promise<object>;
+
+export interface Visitor extends Partial<Credentials> {
+  /** The visitor's address, unless it is on this machine. The node would otherwise see only this program's address. */
+  readonly relaysFor: string | undefined;
+}
 
 const TIMEOUT_MS = 10_000;
 const MAX_CONNECTIONS = 64;
@@ -33,12 +38,13 @@ export function statusServer(title: string, statusFor: StatusFor): Server {
 }
 
 /** Never rejects. */
-async function pageFor({ method, url = "", headers }: IncomingMessage, title: string, statusFor: StatusFor) {
+async function pageFor(request: IncomingMessage, title: string, statusFor: StatusFor) {
+  const { method, url = "", headers } = request;
   const plain = (status: number, text: string) => ({ status, type: "text/plain", text });
   if (url.split("?")[0] !== "/status") return plain(404, "page not found; try /status");
   if (method !== "GET" && method !== "HEAD") return plain(405, "method not allowed: use GET or HEAD");
   try {
-    const status = await statusFor(basicCredentials(headers.authorization));
+    const status = await statusFor(visitorOf(request));
     if (headers.accept?.includes("text/html") !== true)
       return { status: 200, type: "application/json", text: printable(JSON.stringify(status)) };
     return {
@@ -54,6 +60,12 @@ async function pageFor({ method, url = "", headers }: IncomingMessage, title: st
       status === undefined ? "no node is available to authorize this request; see the log" : printable(message),
     );
   }
+}
+
+function visitorOf({ headers, socket }: IncomingMessage): Visitor {
+  const host = socket.remoteAddress ?? "unknown";
+  const isLocal = isOwnMachine(host) && !isRelayed((name) => headers[name]);
+  return { ...basicCredentials(headers.authorization), relaysFor: isLocal ? undefined : host };
 }
 
 function htmlOf(value: unknown): string {

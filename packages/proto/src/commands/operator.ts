@@ -36,6 +36,7 @@ import type {
   PendingReport,
   RemovalReport,
   ReplicasReport,
+  RotationReport,
   SyncReport,
   VerifyReport,
 } from "../operator.ts";
@@ -165,6 +166,10 @@ export const OPERATOR_COMMANDS = {
     }),
     returns<ForceReport>(),
   ),
+  /** Starts to replace the cluster secret. `ownerKey` is that of the responding node's data directory. */
+  rotateSecret: command("checked by handler", v.object({ ownerKey: TEXT }), returns<Changed>()),
+  /** Reports the progress of a rotation of the cluster secret. */
+  rotation: command("MONITOR", NO_FIELDS, returns<RotationReport>()),
   /** Lists the configuration of the responding node. */
   config: command("MONITOR", NO_FIELDS, returns<ConfigReport>()),
   /** Lists this cluster's sync targets, and the clusters that sync to it. */

@@ -4349,6 +4349,8 @@ export const ringtide = $root.ringtide = (() => {
                 this.metaBroken = [];
                 this.dataUnheard = [];
                 this.dataBroken = [];
+                this.seriesTenants = [];
+                this.diskTenants = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -4381,6 +4383,9 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.heldVersion = 0;
             BeatBatch.prototype.trustedMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             BeatBatch.prototype.isTimeConfirmed = false;
+            BeatBatch.prototype.seriesTenants = $util.emptyArray;
+            BeatBatch.prototype.acceptsOtherTenants = false;
+            BeatBatch.prototype.diskTenants = $util.emptyArray;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4443,6 +4448,14 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(240).uint64(message.trustedMs);
                 if (message.isTimeConfirmed != null && $Object.hasOwnProperty.call(message, "isTimeConfirmed") && message.isTimeConfirmed !== false)
                     writer.uint32(248).bool(message.isTimeConfirmed);
+                if (message.seriesTenants != null && message.seriesTenants.length)
+                    for (let i = 0; i < message.seriesTenants.length; ++i)
+                        $root.ringtide.v1.TenantSize.encode(message.seriesTenants[i], writer.uint32(322).fork(), _depth + 1).ldelim();
+                if (message.acceptsOtherTenants != null && $Object.hasOwnProperty.call(message, "acceptsOtherTenants") && message.acceptsOtherTenants !== false)
+                    writer.uint32(328).bool(message.acceptsOtherTenants);
+                if (message.diskTenants != null && message.diskTenants.length)
+                    for (let i = 0; i < message.diskTenants.length; ++i)
+                        $root.ringtide.v1.TenantSize.encode(message.diskTenants[i], writer.uint32(338).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4728,6 +4741,31 @@ export const ringtide = $root.ringtide = (() => {
                                 delete message.isTimeConfirmed;
                             continue;
                         }
+                    case 40: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.seriesTenants && message.seriesTenants.length))
+                                message.seriesTenants = [];
+                            message.seriesTenants.push($root.ringtide.v1.TenantSize.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 41: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.acceptsOtherTenants = value;
+                            else
+                                delete message.acceptsOtherTenants;
+                            continue;
+                        }
+                    case 42: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.diskTenants && message.diskTenants.length))
+                                message.diskTenants = [];
+                            message.diskTenants.push($root.ringtide.v1.TenantSize.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -4746,6 +4784,100 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             return BeatBatch;
+        })();
+
+        v1.TenantSize = (function() {
+
+            const TenantSize = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            TenantSize.prototype.tenant = "";
+            TenantSize.prototype.size = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+            TenantSize.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.tenant != null && $Object.hasOwnProperty.call(message, "tenant") && message.tenant !== "")
+                    writer.uint32(10).string(message.tenant);
+                if (message.size != null && $Object.hasOwnProperty.call(message, "size") && (typeof message.size === "object" ? message.size.low || message.size.high : message.size !== 0))
+                    writer.uint32(16).uint64(message.size);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            TenantSize.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.TenantSize();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.tenant = value;
+                            else
+                                delete message.tenant;
+                            continue;
+                        }
+                    case 2: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.size = value;
+                            else
+                                delete message.size;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return TenantSize;
         })();
 
         v1.UnfitReplica = (function() {

@@ -443,8 +443,20 @@ export interface BeatBatch {
   readonly trustedMs: number;
   /** An operator has confirmed that time at the sender. */
   readonly isTimeConfirmed: boolean;
+  /** The remaining fields are sent since cluster version 7. With reached_max_series: the largest tenants whose new series the sender rejects, with their series. At most 16. */
+  readonly seriesTenants: readonly TenantSize[];
+  /** With reached_max_series: the sender accepts new series of all other tenants. */
+  readonly acceptsOtherTenants: boolean;
+  /** The tenant whose inserts the sender rejects for lack of disk space, with its bytes. At most one. */
+  readonly diskTenants: readonly TenantSize[];
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
+
+export interface TenantSize {
+  readonly tenant: string;
+  readonly size: number;
+}
+export const TenantSize: MessageType<TenantSize> = messageType("TenantSize", ringtide.v1["TenantSize"] as never);
 
 export interface UnfitReplica {
   readonly group: number;

@@ -159,6 +159,7 @@ export class QueryRun {
         compact,
         numbersSeries,
         countsBlocks,
+        user: this.options.user,
         reportsFindings: mayHaveFindings(fragment),
       };
       return new GroupReply(group, run, asked);

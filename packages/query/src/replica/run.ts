@@ -54,11 +54,12 @@ export async function* runFragment(
   { clock, memory, threads: pool }: FragmentHost,
   progress?: { heldBytes: () => number },
 ): AsyncGenerator<ReadMessage> {
-  memory.requireRoom(clock.monotonicMs());
   const pacer = new QueryPacer(clock, signal);
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
   const decoded = decodeFragment(fragment);
-  const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
+  const { user = "" } = decoded;
+  memory.requireRoom(user, clock.monotonicMs());
+  const budget = new MemoryBudget(decoded.maxMemoryBytes, memory, user);
   // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
   const heldBytes = (): number => budget.heldBytes;
   if (progress !== undefined) progress.heldBytes = heldBytes;

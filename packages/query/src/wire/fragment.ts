@@ -92,10 +92,12 @@ const METHODS = Object.keys(METHOD_CODES) as readonly FillRule["method"][];
 const BY_DEVICE = 1;
 /** Always set. Without it, replicas of 0.6.0 do not match `"d 1"` with `d*`. */
 const IGNORES_QUOTES = 2;
+/** The name of the user follows these flags. */
+const HAS_USER = 4;
 
 export function encodeFragment(fragment: Fragment): Uint8Array {
   const out = new ByteWriter();
-  const { visible, takesPoints } = fragment;
+  const { visible, takesPoints, user } = fragment;
   out.u8(
     PLAIN +
       (fragment.operation.kind === "aggregate" ? NAMES_COLUMNS : 0) +
@@ -110,10 +112,9 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   writeList(out, fragment.filterPatterns, (text) => out.text(text));
   out.i64(fragment.range.from).i64(fragment.range.to);
   writeOptional(out, fragment.predicate, (predicate) => writePredicate(out, predicate));
-  out
-    .u8((fragment.byDevice ? BY_DEVICE : 0) + IGNORES_QUOTES)
-    .u8(fragment.descending ? 1 : 0)
-    .u8(fragment.compact ?? 0);
+  out.u8((fragment.byDevice ? BY_DEVICE : 0) + IGNORES_QUOTES + (user === undefined ? 0 : HAS_USER));
+  if (user !== undefined) out.text(user);
+  out.u8(fragment.descending ? 1 : 0).u8(fragment.compact ?? 0);
   out.u53(fragment.maxMemoryBytes);
   writeList(out, fragment.expired, ({ path, from }) => out.text(path).i64(from));
   writeOperation(out, fragment.operation);
@@ -124,10 +125,10 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   return out.view();
 }
 
-function readByDevice(input: ByteReader): boolean {
+function readSelection(input: ByteReader): Pick<Fragment, "byDevice" | "user"> {
   const flags = input.u8();
   if ((flags & IGNORES_QUOTES) === 0) throw tooOld();
-  return (flags & BY_DEVICE) !== 0;
+  return { byDevice: (flags & BY_DEVICE) !== 0, user: (flags & HAS_USER) === 0 ? undefined : input.text() };
 }
 
 /** A node of 0.6.0 sends such a fragment only until it has learned that the cluster has reached version 6. */
@@ -168,7 +169,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     filterPatterns: readList(input, 4, () => input.text()),
     range: { from: input.i64(), to: input.i64() },
     predicate: readOptional(input, () => readPredicate(input)),
-    byDevice: readByDevice(input),
+    ...readSelection(input),
     descending: input.u8() === 1,
     compact: encoderIn(input),
     numbersSeries: ((version - PLAIN) & NUMBERS_SERIES) !== 0,

@@ -5,7 +5,8 @@ import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/gr
 import { type Address, asRingtideError, RingtideError } from "@ringtide/common";
 import { resetIfOnServerPort } from "../busy-ports.ts";
 import { type CallTls, certificateProblem, tlsError, tlsOptions } from "../call-tls.ts";
-import { explained, handshakeError } from "../dial.ts";
+import { explained } from "../dial.ts";
+import { handshakeError } from "../handshakes.ts";
 import { keepAlive } from "../keep-alive.ts";
 import { CALLED_SILENT_INTERVALS, TCP_PROBE_AFTER_MS } from "../settings.ts";
 import type { HttpProxy } from "./proxy-choice.ts";

@@ -1,15 +1,13 @@
 /* Saves a result as a file. A browser's download cannot carry the console's header, so it gets a one-time URL. */
 
-import { RingtideError } from "@ringtide/common";
+import { assert, hasCode, RingtideError } from "@ringtide/common";
 import type { HttpRequest, UserRoute } from "@ringtide/http";
-import type { ConsoleDownload } from "@ringtide/proto";
-import type { Caller, EndpointHost, Principal } from "@ringtide/session";
-import type { Statement } from "@ringtide/sql";
+import type { ConsoleDownload, JsonObject } from "@ringtide/proto";
+import type { Caller, EndpointHost, Principal, ServingNode } from "@ringtide/session";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
 import { prepareDownload, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
-import { tokensOf } from "./cookie.ts";
-import { type ConsoleLogins, loggedIn } from "./login.ts";
+import { catchUpAfterAbsence, loggedIn } from "./login.ts";
 
 const TICKET_MS = 30_000;
 const TICKET_BYTES = 32;
@@ -17,25 +15,24 @@ const TICKET_BYTES = 32;
 const MAX_PER_USER = 8;
 const MAX_IN_ALL = 64;
 const MAX_BODY_BYTES = 1024 * 1024;
+const CALL = "download";
+const CALL_MS = 5000;
 
 interface Ticket {
   readonly principal: Principal;
-  /** The tokens of the browser that asked. Empty if it needed none. */
-  readonly tokens: readonly string[];
-  readonly asked: SqlRequest;
-  readonly statement: Statement;
+  /** The body of the request that prepared it. */
+  readonly fields: JsonObject;
   readonly untilMs: number;
 }
 
 export class Downloads {
   readonly #host: EndpointHost;
-  readonly #logins: ConsoleLogins;
   readonly #sql: SqlRoute;
   readonly #tickets = new Map<string, Ticket>();
+  readonly #started = new WeakMap<HttpRequest, SqlRequest>();
 
-  constructor(host: EndpointHost, logins: ConsoleLogins) {
+  constructor(host: EndpointHost) {
     this.#host = host;
-    this.#logins = logins;
     this.#sql = new SqlRoute(host);
   }
 
@@ -52,16 +49,19 @@ export class Downloads {
       methods: ["GET"],
       logIn: async (request) => {
         const node = this.#host.serving();
-        const { principal, tokens } = this.#ticketOf(request);
-        node.sessions.requireCurrent(principal);
-        if (tokens.length > 0 && (await this.#logins.userOf(tokens, node)) !== principal.name)
-          throw new RingtideError("NO_PERMISSION", "the login that started this download has ended: log in again");
+        await catchUpAfterAbsence(node, this.#host);
+        const { principal, fields } = await this.#redeem(request.query.get("ticket") ?? "", node);
+        // Another node may have prepared it for a login that this one does not know yet.
+        if (!isCurrent(node, principal)) await node.sessions.catchUpForToken();
+        if (!isCurrent(node, principal)) throw loginEnded();
+        this.#started.set(request, requestOf(fields));
         return loggedIn(node, principal);
       },
       handle: async (request, caller) => {
-        const { asked, statement } = this.#ticketOf(request);
-        this.#tickets.delete(request.query.get("ticket") ?? "");
-        const response = await this.#sql.run(asked, request, caller, statement);
+        const asked = this.#started.get(request);
+        assert(asked !== undefined, "the login has redeemed the ticket");
+        // As a GET, it runs only a statement that changes nothing.
+        const response = await this.#sql.run(asked, request, caller, undefined);
         const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
         const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
         return { ...response, headers: { ...response.headers, ...attachment } };
@@ -76,24 +76,55 @@ export class Downloads {
     const { clock, random } = this.#host;
     const { principal } = caller;
     const fields = await bodyOf(request, MAX_BODY_BYTES);
-    const isWorkbook = fields["format"] === "xlsx";
-    const asked = requestOfFields(isWorkbook ? fields : { ...fields, format: "csv", for_spreadsheets: true });
     // The page can show an error of this call, but not one of the download itself.
-    const statement = await prepareDownload(asked, request, caller);
+    await prepareDownload(requestOf(fields), request, caller);
     const nowMs = clock.monotonicMs();
     for (const [id, { untilMs }] of this.#tickets) if (untilMs <= nowMs) this.#tickets.delete(id);
     const own = [...this.#tickets.values()].filter((ticket) => ticket.principal.name === principal.name);
     if (own.length >= MAX_PER_USER || this.#tickets.size >= MAX_IN_ALL)
       throw new RingtideError("OVERLOADED", `too many downloads have not started: retry in ${TICKET_MS / 1000} s`);
-    const id = Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url");
-    const tokens = principal.credential === undefined ? [] : tokensOf(request);
-    this.#tickets.set(id, { principal, tokens, asked, statement, untilMs: nowMs + TICKET_MS });
+    const { self, consoleCalls } = caller.node.cluster;
+    const id = `${self}.${Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url")}`;
+    this.#tickets.set(id, { principal, fields, untilMs: nowMs + TICKET_MS });
+    consoleCalls.handle(CALL, async (other: string) => this.#take(other, caller.node));
     return { url: `console/download?ticket=${id}` };
   }
 
-  #ticketOf({ query }: HttpRequest): Ticket {
-    const ticket = this.#tickets.get(query.get("ticket") ?? "");
-    if (ticket !== undefined && ticket.untilMs > this.#host.clock.monotonicMs()) return ticket;
+  /** A ticket begins with the node that holds it. A load balancer may send the download to another one. */
+  async #redeem(id: string, node: ServingNode): Promise<Ticket> {
+    const { consoleCalls } = node.cluster;
+    const holder = consoleCalls.peers.find((peer) => id.startsWith(`${peer}.`));
+    const ticket =
+      holder === undefined ? this.#take(id, node) : await consoleCalls.ask<Ticket>(holder, CALL, id, CALL_MS);
+    if (ticket !== undefined) return ticket;
     throw new RingtideError("NO_PERMISSION", "this download was already used or has expired: start it again");
+  }
+
+  #take(id: string, node: ServingNode): Ticket | undefined {
+    const ticket = this.#tickets.get(id);
+    this.#tickets.delete(id);
+    if (ticket === undefined || ticket.untilMs <= this.#host.clock.monotonicMs()) return undefined;
+    // Only this node knows whether one of its own logins has ended.
+    if (!isCurrent(node, ticket.principal)) throw loginEnded();
+    return ticket;
+  }
+}
+
+function requestOf(fields: JsonObject): SqlRequest {
+  return requestOfFields(fields["format"] === "xlsx" ? fields : { ...fields, format: "csv", for_spreadsheets: true });
+}
+
+function loginEnded(): RingtideError {
+  const message = "the login that started this download has ended, or its user has a new password: log in again";
+  return new RingtideError("NO_PERMISSION", message);
+}
+
+function isCurrent({ sessions }: ServingNode, principal: Principal): boolean {
+  try {
+    sessions.requireCurrent(principal);
+    return true;
+  } catch (error) {
+    if (hasCode(error, "UNAUTHENTICATED")) return false;
+    throw error;
   }
 }

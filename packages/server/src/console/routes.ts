@@ -22,7 +22,7 @@ export function consoleRoutes(
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),
-    ...new Downloads(host, logins).routes,
+    ...new Downloads(host).routes,
     ...importRoutes(uploads, readiness),
     ...calls.map((call) => callRoute(call, readiness)),
   ];

@@ -1,18 +1,23 @@
-/* The console's logins. They are saved, so that an open page continues after its node has restarted. */
+/*
+ * What a node itself keeps about the console's logins: those that the meta group could not store, because it had no
+ * majority or the upgrade was incomplete, and the logouts that it has yet to commit. Both survive a restart.
+ */
 
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { asRingtideError, type Clock, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
+import { asRingtideError, type Clock, type Random, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import type { EndpointHost } from "@ringtide/session";
 
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
 const IDLE_MS = 24 * HOUR_MS;
 export const LIFETIME_MS = 7 * 24 * HOUR_MS;
 /** Beyond these limits, the least recently used login ends. */
 const MAX_PER_USER = 20;
 const MAX_IN_ALL = 1000;
+/** More than the meta group has logins. */
+const MAX_LOGOUTS = 2000;
 const TOKEN_BYTES = 32;
 
 interface Login {
@@ -24,6 +29,14 @@ interface Login {
   usedMs: number;
   /** When a wall screen last renewed the login, also to the hour. */
   renewedMs?: number;
+  /** The hash of the token that was given as the password. */
+  readonly parent?: string;
+}
+
+interface SavedLogins {
+  readonly logins?: readonly (readonly [hash: string, login: Login])[];
+  /** Absent while there are none, and so before cluster version 7. */
+  readonly logouts?: readonly string[];
 }
 
 interface Environment extends Pick<EndpointHost, "random" | "logger"> {
@@ -33,8 +46,10 @@ interface Environment extends Pick<EndpointHost, "random" | "logger"> {
 export class Tokens {
   readonly #environment: Environment;
   readonly #path: string;
-  /** By the hash of the token. Loaded on first use. */
-  #logins: Promise<Map<string, Login>> | undefined;
+  /** By the hash of the token. */
+  readonly #logins = new Map<string, Login>();
+  readonly #logouts = new Set<string>();
+  #loaded: Promise<void> | undefined;
   #saved: Promise<void> = Promise.resolve();
   #isSaveQueued = false;
 
@@ -44,23 +59,32 @@ export class Tokens {
   }
 
   /** Returns a new token, once it is saved. */
-  async issue(user: string, credential: string): Promise<string> {
-    const logins = await this.#loaded();
-    const token = Buffer.from(this.#environment.random.bytes(TOKEN_BYTES)).toString("base64url");
+  async issue(user: string, credential: string, parent?: string): Promise<string> {
+    await this.load();
+    const logins = this.#logins;
+    const token = newToken(this.#environment.random);
     const nowMs = this.#environment.clock.wallMs();
     for (const [key, login] of logins) if (isExpired(login, nowMs)) logins.delete(key);
     const byUse = [...logins].sort(([, a], [, b]) => a.usedMs - b.usedMs);
     const own = byUse.filter(([, login]) => login.user === user);
     const [evicted] = own.length >= MAX_PER_USER ? own : byUse.length >= MAX_IN_ALL ? byUse : [];
     if (evicted !== undefined) logins.delete(evicted[0]);
-    logins.set(hashOf(token), { user, stamp: hashOf(token + saltOf(credential)), createdMs: nowMs, usedMs: nowMs });
-    await this.#save(logins);
+    const stamp = hashOf(token + saltOf(credential));
+    logins.set(hashOf(token), {
+      user,
+      stamp,
+      createdMs: nowMs,
+      usedMs: nowMs,
+      ...(parent !== undefined && { parent }),
+    });
+    await this.#save();
     return token;
   }
 
   /** Returns the token's user, unless it has expired, or the user was dropped or has a new password. */
   async userOf(token: string, credentialOf: (user: string) => string | undefined): Promise<string | undefined> {
-    const logins = await this.#loaded();
+    await this.load();
+    const logins = this.#logins;
     const login = logins.get(hashOf(token));
     const nowMs = this.#environment.clock.wallMs();
     if (login === undefined || isExpired(login, nowMs)) return undefined;
@@ -69,54 +93,82 @@ export class Tokens {
     if (credential === undefined || login.stamp !== hashOf(token + saltOf(credential))) return undefined;
     if (nowMs - login.usedMs >= HOUR_MS) {
       login.usedMs = nowMs;
-      void this.#save(logins);
+      void this.#save();
     }
     return login.user;
   }
 
   /** Lets a valid login last for `LIFETIME_MS` from now, even without use: a wall screen may be off over a weekend. */
   async renew(token: string): Promise<void> {
-    const logins = await this.#loaded();
+    await this.load();
+    const logins = this.#logins;
     const login = logins.get(hashOf(token));
     const nowMs = this.#environment.clock.wallMs();
     if (login === undefined || isExpired(login, nowMs)) return;
     if (login.renewedMs !== undefined && nowMs - login.renewedMs < HOUR_MS) return;
     login.renewedMs = nowMs;
-    await this.#save(logins);
+    await this.#save();
   }
 
-  async revoke(token: string): Promise<void> {
-    const logins = await this.#loaded();
-    if (logins.delete(hashOf(token))) await this.#save(logins);
+  /** Returns false if this node has no such login. */
+  async revoke(token: string): Promise<boolean> {
+    await this.load();
+    if (!this.#logins.delete(hashOf(token))) return false;
+    await this.#save();
+    return true;
   }
 
-  #loaded(): Promise<Map<string, Login>> {
-    this.#logins ??= this.#load();
+  /** By the hash of the token. It may include expired logins, and is empty before `load`. */
+  get logins(): ReadonlyMap<string, Pick<Login, "parent">> {
     return this.#logins;
   }
 
-  async #load(): Promise<Map<string, Login>> {
+  /** The hashes of the logins that still have to be dropped from the meta state. Empty before `load`. */
+  get logouts(): ReadonlySet<string> {
+    return this.#logouts;
+  }
+
+  /** Anybody can log out with an invented token, so those that are not known to be logins make room first. */
+  async addLogout(hash: string, isLogin: (hash: string) => boolean): Promise<void> {
+    await this.load();
+    this.#logouts.add(hash);
+    const evicted = this.#logouts.size > MAX_LOGOUTS ? this.#logouts.values().find((one) => !isLogin(one)) : undefined;
+    if (evicted !== undefined) this.#logouts.delete(evicted);
+    await this.#save();
+  }
+
+  async removeLogout(hash: string): Promise<void> {
+    if (this.#logouts.delete(hash)) await this.#save();
+  }
+
+  /** Reads the file once. Never rejects. */
+  load(): Promise<void> {
+    this.#loaded ??= this.#read();
+    return this.#loaded;
+  }
+
+  async #read(): Promise<void> {
     const { logger } = this.#environment;
     try {
-      const saved = await readSealedJson(createDisk(), this.#path);
-      if (saved === undefined) logger.info("found no saved console logins", { path: this.#path });
-      return new Map(saved?.["logins"] as [string, Login][] | undefined);
+      const saved = (await readSealedJson(createDisk(), this.#path)) as SavedLogins | undefined;
+      for (const [hash, login] of saved?.logins ?? []) this.#logins.set(hash, login);
+      for (const hash of saved?.logouts ?? []) this.#logouts.add(hash);
     } catch (error) {
       const reason = asRingtideError(error).message;
       logger.warn("failed to read the console logins: their users must log in again", { reason });
-      return new Map();
     }
   }
 
   /** Never rejects. Changes during a write share the next write. */
-  #save(logins: ReadonlyMap<string, Login>): Promise<void> {
+  #save(): Promise<void> {
     if (this.#isSaveQueued) return this.#saved;
     this.#isSaveQueued = true;
     this.#saved = this.#saved.then(async () => {
       this.#isSaveQueued = false;
       const disk = createDisk();
+      const saved = { logins: [...this.#logins], ...(this.#logouts.size > 0 && { logouts: [...this.#logouts] }) };
       try {
-        await writeFile(`${this.#path}.new`, sealedJson({ logins: [...logins] }), { mode: 0o600, flush: true });
+        await writeFile(`${this.#path}.new`, sealedJson(saved), { mode: 0o600, flush: true });
         await disk.rename(`${this.#path}.new`, this.#path);
         // Otherwise a power failure could undo a logout.
         await disk.syncDir(dirname(this.#path));
@@ -143,6 +195,10 @@ function isExpired({ createdMs, usedMs, renewedMs }: Login, nowMs: number): bool
   return nowMs - usedMs >= IDLE_MS || nowMs - createdMs >= LIFETIME_MS;
 }
 
-function hashOf(text: string): string {
+export function newToken(random: Random): string {
+  return Buffer.from(random.bytes(TOKEN_BYTES)).toString("base64url");
+}
+
+export function hashOf(text: string): string {
   return createHash("sha256").update(text).digest("base64url");
 }

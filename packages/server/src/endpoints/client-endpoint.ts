@@ -3,6 +3,7 @@ import {
   type Caller,
   endpointSettings,
   hasCode,
+  hostOfPeer,
   type Net,
   RingtideError,
   type ServiceHandlers,
@@ -26,6 +27,7 @@ import {
   OpenSessionResponse,
   OperateRequest,
   RingRequest,
+  SESSION_KEY,
 } from "@ringtide/proto";
 import {
   type CallCounts,
@@ -50,6 +52,7 @@ import { sendRows } from "./results.ts";
 
 /** The allowance per message for framing around the blocks. */
 const FRAMING_ROOM_BYTES = 1024 * 1024;
+const MAX_KEY_LENGTH = 128;
 
 /** The client port, for Ringtide's own protocol. It only translates between that protocol and the session service. */
 export function clientEndpoint(net: Net, readiness: Readiness): Endpoint {
@@ -83,15 +86,16 @@ function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
           if (hasCode(error, "UNAUTHENTICATED")) calls.failed(error);
           throw error;
         }),
-      CloseSession: async (bytes) => {
-        readiness.require().sessions.close(decodeMessage(CloseSessionRequest, bytes, "close session").session);
+      CloseSession: async (bytes, caller) => {
+        const { session } = decodeMessage(CloseSessionRequest, bytes, "close session");
+        readiness.require().sessions.close(session, holderOf(caller));
         return encodeMessage(CloseSessionResponse, {});
       },
-      Cancel: async (bytes) => {
+      Cancel: async (bytes, caller) => {
         const request = decodeMessage(CancelRequest, bytes, "cancel");
         const serving = readiness.require();
         if (request.isPing) return encodeMessage(CancelResponse, { nodeState: nodeStateOf(serving) });
-        serving.sessions.session(request.session).cancel(request.statementId);
+        serving.sessions.session(request.session, holderOf(caller)).cancel(request.statementId);
         return encodeMessage(CancelResponse, {});
       },
       NodeStatus: async (bytes, caller) => {
@@ -118,7 +122,7 @@ function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
       },
     },
     serverStream: {
-      Execute: (bytes, _caller, signal) => execute({ readiness, calls }, bytes, signal),
+      Execute: (bytes, caller, signal) => execute({ readiness, calls }, bytes, caller, signal),
       Sums: async function* (bytes, caller, signal) {
         const node = readiness.require();
         const principal = await node.sessions.logIn(callerOf(caller, "client"));
@@ -126,8 +130,8 @@ function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
       },
     },
     duplex: {
-      Insert: (stream) => {
-        new InsertStream(stream, { ...readiness.require(), calls });
+      Insert: (stream, caller) => {
+        new InsertStream(stream, { ...readiness.require(), calls, holder: holderOf(caller) });
       },
     },
   };
@@ -137,6 +141,20 @@ function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
 function nodeStateOf({ cluster }: Serving): "ready" | "isolated" | "disk-hung" {
   if (cluster.isIsolated) return "isolated";
   return cluster.hasHungDisk ? "disk-hung" : "ready";
+}
+
+/**
+ * Returns the holder of the caller's sessions: the secret key that it sends with every call, or else its host. A client
+ * has several connections to a node, and replaces them at any time, so the connection cannot identify it.
+ */
+function holderOf({ metadata, remote }: Caller): string {
+  const key = metadata[SESSION_KEY] ?? "";
+  if (key.length > MAX_KEY_LENGTH)
+    throw new RingtideError("REQUEST_INVALID", `${SESSION_KEY} may have at most ${MAX_KEY_LENGTH} characters`);
+  if (key !== "") return `key ${key}`;
+  const host = hostOfPeer(remote);
+  // The name localhost may lead one connection to IPv4 and the next to IPv6.
+  return `host ${host === "::1" ? "127.0.0.1" : host}`;
 }
 
 type UserCall<Request, Answer> = (serving: Serving, principal: Principal, request: Request) => Promise<Answer>;
@@ -176,8 +194,12 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
   const { cluster, sessions, config } = readiness.requireForSession();
   const { record, self, members } = cluster;
   const { user, password } = request;
-  const principal = await sessions.logIn({ user, password, from: caller.remote, endpoint: "client" });
-  sessions.open({ session: request.session, principal, zone: request.zone });
+  const principal = await sessions.logIn({ ...callerOf(caller, "client"), user, password });
+  sessions.open({ session: request.session, principal, holder: holderOf(caller), zone: request.zone });
+  const others = members.filter(
+    ({ id, isLost, addresses }) =>
+      id !== self && isLost !== true && sessions.otherMachines.mayRedirect(principal, addresses.host),
+  );
   return encodeMessage(OpenSessionResponse, {
     clusterUuid: record.clusterUuid,
     clusterName: record.clusterName,
@@ -192,22 +214,23 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
     // Accepted single rows overtake declined ones, which are resent on the slow path. A group rejects a request that
     // was overtaken by more requests than its request table holds.
     takesPlainRows: config.insertWindowRequests <= MAX_OUTCOMES,
-    nodes: members.filter((member) => member.id !== self && member.isLost !== true).map(clientAddressOf),
+    nodes: others.map(clientAddressOf),
   });
 }
 
 async function* execute(
   { readiness, calls }: ClientEndpointParts,
   bytes: Uint8Array,
+  caller: Caller,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const sinceMs = calls.nowMs;
   try {
     const request = decodeMessage(ExecuteRequest, bytes, "execute");
     const { sessions, cluster } = readiness.require();
-    const session = sessions.session(request.session);
+    const session = sessions.session(request.session, holderOf(caller));
     session.noteStatement(request.statementId);
-    const sender = { protocol: "client", abandoned: () => signal } as const;
+    const sender = { user: session.principal.name, protocol: "client", abandoned: () => signal } as const;
     const { statement, result } = await sessions.writeGate.runSql(sender, [request.sql], () =>
       parseAndPerform(sessions, session, request, signal),
     );
@@ -221,7 +244,7 @@ async function* execute(
     yield encodeMessage(ExecuteResponse, {
       header: { columns: [], hasTime: false, descending: false, operation: "done", notes },
     });
-    const redirect = redirectTo(cluster, result.redirect);
+    const redirect = redirectTo({ cluster, sessions }, session, result.redirect);
     const { affected, expired } = result;
     const summary = request.wantsSummary ? summaryOfStatement(statement, result) : undefined;
     yield encodeMessage(ExecuteResponse, {

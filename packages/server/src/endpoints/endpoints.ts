@@ -2,7 +2,7 @@ import type { EndpointAddresses, EndpointsStatus } from "@ringtide/cluster";
 import { type EndpointName, endpointSettings } from "@ringtide/common";
 import type { Endpoint, EndpointHost, OpenEndpoint, ShedReason, WriteProtocol } from "@ringtide/session";
 import { Activity } from "../monitoring/activity.ts";
-import type { NodeOptions } from "../node-options.ts";
+import { type NodeOptions, ownMachineOf } from "../node-options.ts";
 import { CallMetrics } from "./call-metrics.ts";
 import { KnownEndpoints } from "./known-endpoints.ts";
 import { type EndpointParts, endpointsOf } from "./list.ts";
@@ -25,7 +25,7 @@ export class Endpoints {
     this.#parts = parts;
     this.activity = new Activity(options.ports.clock);
     this.#protocols = new ProtocolCounters(options.ports.metrics, options.ports.clock);
-    this.#endpoints = Object.entries(endpointsOf(parts)) as [EndpointName, Endpoint][];
+    this.#endpoints = Object.entries(endpointsOf(parts, ownMachineOf(options))) as [EndpointName, Endpoint][];
   }
 
   /** The advertised addresses of the open listeners. */
@@ -44,6 +44,7 @@ export class Endpoints {
     );
     const { shedWrites } = this.#protocols;
     return {
+      otherMachines: this.#parts.readiness.serving?.sessions.otherMachines.status,
       ...(shedWrites && { shedWrites }),
       ...(certificates !== undefined && { certificates: certificates.status }),
       ...(openFiles !== undefined && { openFiles: openFiles.status }),

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { asClientError, type MemberRecord, type RunningCluster, type Written } from "@ringtide/cluster";
+import { asClientError, type MemberRecord, type Written } from "@ringtide/cluster";
 import {
   asRingtideError,
   type Clock,
@@ -24,7 +24,7 @@ import {
   type RawColumn,
   type RawTablet,
 } from "@ringtide/proto";
-import { asBatch, type CallCounts, type DeviceRows, type WriteSender } from "@ringtide/session";
+import { asBatch, type CallCounts, type DeviceRows, type Session, type WriteSender } from "@ringtide/session";
 import {
   type Column,
   DataType,
@@ -43,6 +43,8 @@ import type { Serving } from "../readiness.ts";
 
 export interface InsertStreamOptions extends Serving {
   readonly calls: CallCounts;
+  /** The stream may use only the sessions of this holder. */
+  readonly holder: string;
 }
 
 /**
@@ -56,7 +58,7 @@ export class InsertStream {
   #bytes = 0;
   #paused = false;
   readonly #closed = new AbortController();
-  readonly #sender: WriteSender = { protocol: "client", abandoned: () => this.#closed.signal };
+  #lastSender: WriteSender | undefined;
   #answers: Init<InsertResponse>[] = [];
   #whenAnswered: (() => void) | undefined;
 
@@ -92,15 +94,43 @@ export class InsertStream {
       this.#stream.close(asRingtideError(error));
       return;
     }
-    const { sessions, calls } = this.#options;
-    const sinceMs = calls.nowMs;
     this.#requests += requests.length;
     for (const request of requests) this.#bytes += sizeOf(request);
-    const insertAll = (): Promise<unknown> => Promise.all(requests.map((request) => this.#begin(request, sinceMs)));
-    sessions.writeGate.run(this.#sender, message.length, insertAll).catch((error: unknown) => {
-      for (const request of requests) this.#fail(request, error);
-    });
+    if (isOfOneSession(requests)) this.#admit(requests, message.length);
+    else
+      for (const part of Map.groupBy(requests, ({ session }) => session).values())
+        this.#admit(
+          part,
+          part.reduce((bytes, request) => bytes + sizeOf(request), 0),
+        );
     this.#flow();
+  }
+
+  /** Queues the inserts of one session as writes of its user. Without a session, they fail and take no place there. */
+  #admit(requests: readonly InsertRequest[], bytes: number): void {
+    const { sessions, calls } = this.#options;
+    const sinceMs = calls.nowMs;
+    const failAll = (error: unknown): void => {
+      for (const request of requests) this.#fail(request, error);
+    };
+    const insertAll = (): Promise<unknown> => Promise.all(requests.map((request) => this.#begin(request, sinceMs)));
+    try {
+      sessions.writeGate.run(this.#senderOf(requests[0] as InsertRequest), bytes, insertAll).catch(failAll);
+    } catch (error) {
+      failAll(error);
+    }
+  }
+
+  /** The gate tells senders apart by identity, so the result changes only with the user. */
+  #senderOf(request: InsertRequest): WriteSender {
+    const user = this.#sessionOf(request).principal.name;
+    if (this.#lastSender?.user !== user)
+      this.#lastSender = { user, protocol: "client", abandoned: () => this.#closed.signal };
+    return this.#lastSender;
+  }
+
+  #sessionOf(request: InsertRequest): Session {
+    return this.#options.sessions.session(request.session, this.#options.holder);
   }
 
   /** Resolves when the insert has a response. Never rejects. */
@@ -108,11 +138,19 @@ export class InsertStream {
     const { cluster, calls } = this.#options;
     const { sequence } = request;
     try {
-      const { affected, expired, redirect } = await this.#insert(request);
+      // The session may have ended while the insert waited for admission.
+      const session = this.#sessionOf(request);
+      const { affected, expired, redirect } = await this.#insert(session, request);
       calls.inserted(sinceMs, affected);
       const { widenings } = cluster.metaState;
       this.#answer(
-        { sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect), widenings },
+        {
+          sequence,
+          affected,
+          expired: expired?.rows,
+          redirect: redirectTo(this.#options, session, redirect),
+          widenings,
+        },
         sizeOf(request),
       );
     } catch (error) {
@@ -139,9 +177,8 @@ export class InsertStream {
     this.#stream.pause(full);
   }
 
-  #insert(request: InsertRequest): Promise<Written> {
+  #insert(session: Session, request: InsertRequest): Promise<Written> {
     const { sessions, cluster, clock } = this.#options;
-    const session = sessions.session(request.session);
     const { raw, plainRows, aligned } = request;
     if (plainRows.length > 0) {
       if (raw.length + request.blocks.length > 0)
@@ -177,6 +214,11 @@ export class InsertStream {
   }
 }
 
+function isOfOneSession(requests: readonly InsertRequest[]): boolean {
+  for (const { session } of requests) if (session !== requests[0]?.session) return false;
+  return true;
+}
+
 function sizeOf({ blocks, raw, plainRows }: InsertRequest): number {
   let bytes = plainRows.length;
   for (const { block } of blocks) bytes += block.length;
@@ -189,12 +231,14 @@ function sizeOf({ blocks, raw, plainRows }: InsertRequest): number {
 
 /** Returns the client address of the node to which the client should send its next write. */
 export function redirectTo(
-  cluster: RunningCluster,
+  { cluster, sessions }: Pick<Serving, "cluster" | "sessions">,
+  { principal }: Session,
   node: NodeId | undefined,
 ): { readonly nodeId: number; readonly address: string } | undefined {
   if (node === undefined) return undefined;
   const member = cluster.members.find(({ id }) => id === node);
-  return member && clientAddressOf(member);
+  if (member === undefined || !sessions.otherMachines.mayRedirect(principal, member.addresses.host)) return undefined;
+  return clientAddressOf(member);
 }
 
 export function clientAddressOf({ id, addresses }: MemberRecord): {

@@ -19,10 +19,13 @@ export interface EndpointParts {
 }
 
 /** Returns all listeners of a node, in the order in which they open. */
-export function endpointsOf(parts: EndpointParts): Readonly<Record<EndpointName, Endpoint>> {
+export function endpointsOf(
+  parts: EndpointParts,
+  isOwnMachine: (host: string) => boolean,
+): Readonly<Record<EndpointName, Endpoint>> {
   const { net, compression, readiness, metrics, dataDirectory } = parts;
   return {
-    ...httpEndpoints(monitoringPages(metrics, readiness), readiness, dataDirectory),
+    ...httpEndpoints(monitoringPages(metrics, readiness, isOwnMachine), readiness, dataDirectory),
     client: clientEndpoint(net, readiness),
     iotdb: iotdbEndpoint,
     mqtt: mqttEndpoint,

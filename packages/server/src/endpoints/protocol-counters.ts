@@ -5,6 +5,7 @@ import {
   type Metrics,
   printable,
   type RingtideError,
+  withoutTokens,
 } from "@ringtide/common";
 import type { ProtocolEvents, ProtocolStatus, TopicEvents } from "@ringtide/proto";
 import type { Adjustment, Protocol, ProtocolCounts, ShedReason, TopicCount, WriteProtocol } from "@ringtide/session";
@@ -219,7 +220,7 @@ function topicsOf(topics: Events["topics"], nowMs: number): readonly TopicEvents
 
 /** Shortens a client's text, escapes its control characters, and cuts it off where a password may begin. */
 function safeExample(text: string): string {
-  const start = text.slice(0, MAX_EXAMPLE_LENGTH + 1);
+  const start = withoutTokens(text.slice(0, 2 * MAX_EXAMPLE_LENGTH)).slice(0, MAX_EXAMPLE_LENGTH + 1);
   const secret = BEFORE_PASSWORD.exec(start);
   const escaped = printable(secret === null ? start : `${start.slice(0, secret.index + secret[0].length)}***`);
   const shown = escaped.length > MAX_EXAMPLE_LENGTH ? `${escaped.slice(0, MAX_EXAMPLE_LENGTH - 1)}…` : escaped;

@@ -1,7 +1,7 @@
 import { ROOT_USER } from "@ringtide/cluster";
 import { asRingtideError, assert, hasCode, RingtideError } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
-import type { Caller, EndpointHost } from "@ringtide/session";
+import { abortOnFailedCheck, type Caller, type EndpointHost } from "@ringtide/session";
 import { type LastResult, watchLast } from "@ringtide/tsfile";
 import { errorJson } from "../sql-route/formats.ts";
 import { type LiveRequest, readLiveRequest } from "../sql-route/request.ts";
@@ -29,12 +29,11 @@ export class LiveRoute implements UserRoute<Caller> {
   }
 
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
-    // Such a stream would outlast the logout.
     if (isFromConsole(request)) throw new RingtideError("NO_PERMISSION", "/live does not accept the console's login");
     const live = readLiveRequest(request);
     const stream = this.#admit(request, caller.principal.name);
     try {
-      const pieces = await this.#start(live, caller, stream.signal);
+      const pieces = await this.#start(live, caller, stream);
       return { status: 200, headers: HEADERS, body: this.#body(pieces, stream) };
     } catch (error) {
       stream.signal.throwIfAborted();
@@ -77,7 +76,12 @@ export class LiveRoute implements UserRoute<Caller> {
   }
 
   /** Waits for the first result, so that its errors get an HTTP status. */
-  async #start(live: LiveRequest, { node, principal }: Caller, signal: AbortSignal): Promise<AsyncIterable<string>> {
+  async #start(
+    live: LiveRequest,
+    { node, principal }: Caller,
+    stream: AbortController,
+  ): Promise<AsyncIterable<string>> {
+    const { signal } = stream;
     const { calls, clock } = this.#host;
     const { sessions, cluster } = node;
     const { sql, timeoutMs, consistency } = live;
@@ -85,11 +89,16 @@ export class LiveRoute implements UserRoute<Caller> {
     const statement = await sessions.parse(session, sql);
     if (statement.kind !== "select" || !statement.last)
       throw new RingtideError("REQUEST_INVALID", "/live runs only SELECT LAST, such as SELECT LAST * FROM root.plant");
+    // `perform` checks the privileges, but not whether the login is still valid.
+    const checkLogin = (): void => {
+      sessions.requireCurrent(principal);
+    };
+    // The next query may be an hour away.
+    abortOnFailedCheck(stream, clock, checkLogin);
     let statementId = 0;
     const query = async (): Promise<LastResult> => {
       const sinceMs = calls.nowMs;
-      // `perform` checks the privileges, but not whether the login is still valid.
-      sessions.requireCurrent(principal);
+      checkLogin();
       const how = { sql, statementId: ++statementId, numbering: undefined, timeoutMs, consistency, signal };
       const result = await sessions.perform(session, statement, how);
       assert(result.kind === "rows", "SELECT LAST returns rows");

@@ -28,7 +28,7 @@ class ServingMetrics {
   read({ cluster, sessions }: Serving): void {
     const { clock, queryMemory } = this.#parts;
     const gauges = this.#gauges;
-    const { diskLevel, diskFreeBytes, oldestPendingSyncMs, replicas, statesAside, olderCopies, series } =
+    const { diskLevel, diskFreeBytes, oldestPendingSyncMs, replicas, statesAside, olderCopies, series, diskTenant } =
       cluster.localStatus();
     gauges.sessions.set(sessions.sessionCount);
     if (diskFreeBytes === null) gauges.diskFreeBytes.clear();
@@ -50,6 +50,11 @@ class ServingMetrics {
     gauges.memory.set(cluster.seriesBytes, { part: "series" });
     gauges.series.set(series?.count ?? 0);
     gauges.seriesLimit.set(series?.limit ?? 0);
+    gauges.rejectedTenants.clear();
+    for (const { tenant } of series?.rejected?.tenants ?? [])
+      gauges.rejectedTenants.set(1, { tenant, limit: "series" });
+    gauges.rejectedTenants.set(series?.rejected?.acceptsOthers === false ? 1 : 0, { tenant: "all", limit: "series" });
+    if (diskTenant !== undefined) gauges.rejectedTenants.set(1, { tenant: diskTenant.tenant, limit: "disk" });
     const { counts } = cluster.snapshots;
     gauges.snapshots.set(counts.out, { direction: "out" });
     gauges.snapshots.set(counts.in, { direction: "in" });
@@ -88,6 +93,11 @@ function servingGaugesIn(metrics: Metrics) {
     memory: gauge("memory_used_bytes", "Memory in use, by part of memory_budget_bytes", ["part"]),
     series: gauge("series", "Series in all replicas of the node"),
     seriesLimit: gauge("series_limit", "Number of series at which the node's groups reject new ones (max_series)"),
+    rejectedTenants: gauge(
+      "tenant_rejected",
+      "1 for each tenant, or all, whose new series (limit series) or inserts (limit disk) the node rejects",
+      ["tenant", "limit"],
+    ),
     snapshots: gauge(
       "snapshots",
       "Snapshot transfers in progress, by direction: out to replicas that are catching up, in to this node",

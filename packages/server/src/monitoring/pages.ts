@@ -1,5 +1,6 @@
-import { asRingtideError } from "@ringtide/common";
-import { callerOfPage } from "../callers.ts";
+import { asRingtideError, hostOfPeer } from "@ringtide/common";
+import { basicCredentials } from "@ringtide/common/node";
+import type { ClientOrigin } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { stopProblem } from "./safe-to-stop.ts";
@@ -7,8 +8,7 @@ import { stopProblem } from "./safe-to-stop.ts";
 /** The client that requests a page. */
 interface Visitor {
   readonly authorization: string | undefined;
-  /** As `host:port`. */
-  readonly from: string;
+  readonly origin: ClientOrigin;
   /** The request has the parameter `writes`. */
   readonly checksWrites?: boolean;
 }
@@ -32,12 +32,16 @@ const PROMETHEUS_TEXT = "text/plain; version=0.0.4; charset=utf-8";
  * Returns the pages of the monitoring port. Scripts such as `deploy/kubernetes/update.sh` match the bodies "ready",
  * "safe to stop" and the prefix "not safe to stop", so do not reword them.
  */
-export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pages {
+export function monitoringPages(
+  metrics: NodeMetrics,
+  readiness: Readiness,
+  isOwnMachine: (host: string) => boolean,
+): Pages {
   // /safe-to-stop queries all nodes and needs no password, so concurrent requests share one result.
   let stopPage: Promise<Page> | undefined;
   return {
     "/metrics": async (visitor) => {
-      const refusal = await refusalOf(visitor, readiness);
+      const refusal = await refusalOf(visitor, readiness, isOwnMachine);
       return refusal ?? { status: 200, type: PROMETHEUS_TEXT, text: await metrics.render() };
     },
     "/health": ({ checksWrites }) => {
@@ -64,21 +68,32 @@ async function safeToStopPage({ serving }: Readiness): Promise<Page> {
 }
 
 /**
- * Returns the error page for a client that may not read the metrics. Until the node serves clients, anyone may: there
- * are no users to check against, and the metrics reveal nothing about the cluster.
+ * Returns the error page for a client that may not read the metrics. Until the node serves clients, it cannot
+ * check passwords, and only its own machine may.
  */
-async function refusalOf({ authorization, from }: Visitor, { serving }: Readiness): Promise<Page | undefined> {
-  if (serving === undefined) return undefined;
+async function refusalOf(
+  { authorization, origin }: Visitor,
+  { serving }: Readiness,
+  isOwnMachine: (host: string) => boolean,
+): Promise<Page | undefined> {
+  if (serving === undefined) {
+    if (origin.isRelayed !== true && isOwnMachine(hostOfPeer(origin.from))) return undefined;
+    return textPage(
+      503,
+      "this node is starting, and shows its metrics only on its own machine until it can check logins",
+    );
+  }
   const { sessions } = serving;
   try {
-    const principal = await sessions.logIn(callerOfPage(authorization, from));
+    const credentials = basicCredentials(authorization) ?? { user: "", password: "" };
+    const principal = await sessions.logIn({ ...credentials, ...origin, isForMetrics: true });
     await sessions.require(principal, [{ privilege: "MONITOR" }], "/metrics");
     return undefined;
   } catch (error) {
     const { code, message } = asRingtideError(error);
     if (code === "UNAUTHENTICATED") return textPage(401, message);
     if (code === "NO_PERMISSION") return textPage(403, message);
-    if (code === "OVERLOADED") return textPage(503, message);
+    if (code === "OVERLOADED" || code === "NET_UNREACHABLE") return textPage(503, message);
     throw error;
   }
 }

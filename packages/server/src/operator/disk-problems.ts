@@ -9,6 +9,7 @@ import type { Evidence } from "./facts.ts";
 export function diskProblems(evidence: Evidence): readonly Problem[] {
   return statusesOf(evidence).flatMap((status) => [
     ...spaceProblems(status, evidence),
+    ...tenantProblems(status, evidence),
     ...transferProblems(status, evidence),
     ...lostDisks(status, evidence),
   ]);
@@ -46,6 +47,20 @@ function spaceProblems(status: NodeStatus, evidence: Evidence): readonly Problem
     advice: `${remedyFor(disk, status)}. Writes then resume automatically`,
     commands: [nodetool(evidence, "disks"), ...commands],
   }));
+}
+
+function tenantProblems({ node, diskTenant, diskFreeBytes }: NodeStatus, evidence: Evidence): readonly Problem[] {
+  if (diskTenant === undefined) return [];
+  const { tenant, bytes } = diskTenant;
+  const free = diskFreeBytes === null ? "" : `, and only ${bytesText(diskFreeBytes)} are free`;
+  return [
+    {
+      problem: "disk-share",
+      text: `node ${node} rejects inserts of ${tenant}: it holds ${bytesText(bytes)}, over half of the node's data${free}`,
+      advice: `delete data of ${tenant}, shorten its TTL, or add disk space. Its inserts fail where no majority of a group accepts them, and resume automatically`,
+      commands: [nodetool(evidence, "usage"), "SHOW ALL TTL", onHost(evidence, node, "df -h")],
+    },
+  ];
 }
 
 /** A disk without replicas does not count for the node's level. */

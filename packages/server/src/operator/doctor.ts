@@ -28,6 +28,7 @@ import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 import { timeProblems, timeRemarks } from "./time.ts";
+import { expiringTokensOf, tokenProblems, tokenRemarks } from "./token-problems.ts";
 import { trashRemarks } from "./trash-problems.ts";
 
 /** The least time between the two samples. */
@@ -81,6 +82,7 @@ export async function evidenceOf(
     backupMaxAgeHours: config.backupMaxAgeHours,
     evictedUntilMs: cluster.metaState.deletions.evictedUntilMs,
     mqttRules: cluster.metaState.mqttRules,
+    expiringTokens: expiringTokensOf(cluster.metaState.access),
     isReadOnly: cluster.metaState.isReadOnly,
     policies: cluster.metaState.policies.map,
     affectedByDefaults: sessions.defaultPolicies.affected(),
@@ -114,6 +116,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     openFileProblems,
     protocolProblems,
     mqttProblems,
+    tokenProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
 }
@@ -131,6 +134,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     alertRemarks,
     policyRemarks,
     certificateRemarks,
+    tokenRemarks,
     openFileRemarks,
     protocolRemarks,
     mqttRemarks,

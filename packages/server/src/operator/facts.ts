@@ -53,7 +53,16 @@ export interface Sample {
 }
 
 /** The input of the checks of `nodetool doctor`. */
+/** A token that has an expiry, which may be far ahead or past. */
+export interface ExpiringToken {
+  readonly user: string;
+  readonly name: string;
+  readonly createdMs: number;
+  readonly expiresMs: number;
+}
+
 export interface Evidence extends ClusterFacts {
+  readonly expiringTokens?: readonly ExpiringToken[];
   /** The statuses from at least one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;
   readonly continuousQueries?: readonly ContinuousState[];

@@ -104,7 +104,7 @@ const CLOCK_TOLERANCE_MS = 5000;
 const CHECKS: readonly Check[] = [
   ({ series }, { id }, evidence) => {
     if (series === undefined || series.count < series.limit * NEAR_MAX_SERIES) return undefined;
-    const { count, limit, mostValues } = series;
+    const { count, limit, mostValues, rejected } = series;
     const held = `node ${id} holds ${count.toLocaleString("en-US")} series, and its max_series is ${limit.toLocaleString("en-US")}`;
     const cause = mostValues === undefined ? "" : `; ${mostValues.text}`;
     const common = {
@@ -112,9 +112,14 @@ const CHECKS: readonly Check[] = [
         "make senders put values that keep changing into fields, not into tags or path levels. Then delete the unwanted series with DELETE TIMESERIES, or let them expire with a TTL and EXPIRE_SERIES. If you need them all, raise max_series or add nodes. See docs/series-limit.md",
       commands: [nodetool(evidence, "usage"), "SHOW DATABASES SETTINGS"],
     };
-    return count < limit
+    const tenants =
+      rejected?.tenants.map(({ tenant, series }) => `${tenant} (${series.toLocaleString("en-US")} series)`) ?? [];
+    const acceptsOthers = rejected?.acceptsOthers === true;
+    const largest = tenants.length > 0 ? `, of which the largest is ${tenants[0]}` : "";
+    const whose = acceptsOthers ? tenants.join(", ") : `all tenants${largest}`;
+    return count < limit || (acceptsOthers && tenants.length === 0)
       ? { problem: "series-near-limit", text: `${held}${cause}`, ...common }
-      : { problem: "series-limit", text: `${held}: its groups reject new series${cause}`, ...common };
+      : { problem: "series-limit", text: `${held}: its groups reject new series of ${whose}${cause}`, ...common };
   },
   ({ oldestPendingSyncMs }, { id }, evidence) => {
     if (oldestPendingSyncMs < SLOW_SYNC_MS) return undefined;

@@ -1,4 +1,4 @@
-import { duePlacements, forceQuorum, type RunningCluster } from "@ringtide/cluster";
+import { duePlacements, forceQuorum, ROOT_USER, type RunningCluster } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import { previewMessage } from "@ringtide/ingest";
 import type {
@@ -35,6 +35,7 @@ import { pendingReport } from "./pending.ts";
 import { protocolsReport } from "./protocols.ts";
 import { queriesReport } from "./queries.ts";
 import { removeNode } from "./removal.ts";
+import { rotationReport } from "./secret.ts";
 import { configReport } from "./settings.ts";
 import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts";
 import { confirmTime } from "./time.ts";
@@ -75,6 +76,8 @@ const HANDLERS: { readonly [Name in OperatorCommandName]: Handler<Name> } = {
   acceptLoss: ({ cluster }, request) => acceptLoss(cluster, request),
   lead: ({ cluster }, { group, node }) => lead(cluster, group, node),
   forceQuorum: ({ cluster }, request) => forceQuorum(cluster, { acceptsLoss: false, ...request }),
+  rotateSecret: (serving, { ownerKey }, principal) => rotateSecret(serving, ownerKey, principal),
+  rotation: async ({ cluster }) => rotationReport(await collectFacts(cluster)),
   config: configReport,
   sync: async ({ cluster }) => syncReport(await collectFacts(cluster)),
   pauseSync: ({ cluster }, { name, isPaused }) => pauseCopy(cluster, name, isPaused),
@@ -143,6 +146,15 @@ type PlanCommand = Parameters<RunningCluster["coordinator"]["writeMeta"]>[1];
 async function order(cluster: RunningCluster, command: PlanCommand): Promise<Changed> {
   const { affected } = await cluster.coordinator.writeMeta(undefined, command);
   return { changed: affected > 0 };
+}
+
+/** Only the owner of a member's data directory can read the new secret, so nobody else may retire the old one. */
+function rotateSecret({ cluster, sessions }: Serving, ownerKey: string, principal: Principal): Promise<Changed> {
+  sessions.requireOwner({ ...principal, user: ROOT_USER, password: ownerKey });
+  return sessions.order(principal, JSON.stringify({ do: "rotateSecret" }), async () => {
+    await cluster.rotateSecret();
+    return { changed: true };
+  });
 }
 
 async function setReplicas(cluster: RunningCluster, replicas: number): Promise<ReplicasReport> {

@@ -68,9 +68,9 @@ export function isRetried({ reason, example }: ProtocolEvents): boolean {
 /** Replaces the help of the error table where that does not tell the operator of a sender what to do. */
 const REFUSAL_ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   UNAUTHENTICATED:
-    "Correct the sender's user name and password; a token is USER:PASSWORD. The audit log has the sender's address.",
+    "Correct the sender's user name and password, or its token: one from CREATE TOKEN, or USER:PASSWORD. The audit log has the sender's address.",
   NO_PERMISSION:
-    "Grant the missing privilege (docs/users.md). While root has its initial password, other machines are rejected too: set a password, or see http_needs_password.",
+    "Grant the missing privilege (docs/users.md). While root has its initial password, other machines are rejected too: set a password, or see needs_password.",
   TYPE_MISMATCH:
     "A series keeps the type that it was created with. Make the sender use that type or another name, or drop the series with DELETE TIMESERIES. An integer series takes fractions after ALTER TIMESERIES … SET DATA TYPE DOUBLE.",
   TIME_OUT_OF_RANGE: "Check that the sender's timestamps have the unit that it declares, or that the protocol assumes.",

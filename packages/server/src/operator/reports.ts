@@ -13,6 +13,7 @@ import { toleranceOf } from "../health/sites.ts";
 import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";
 import { leaderOf } from "./facts.ts";
+import { admitsOtherMachines } from "./password-problems.ts";
 
 /** A group with the state of each replica. A member that does not respond has no state. */
 interface GroupReport {
@@ -40,7 +41,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
     sessions: sessions.sessionCount,
     ...toleranceOf(replicationFacts(cluster, statuses)),
     warnings: [
-      ...(metaState.access.isOpen && isReachable(statuses) ? [OPEN_TO_ALL] : []),
+      ...(metaState.access.isOpen && admitsOtherMachines(statuses) ? [OPEN_TO_ALL] : []),
       ...damageRemarks({ nodes: members, statuses }),
     ],
     ...(notices.length > 0 && { notices }),
@@ -137,4 +138,8 @@ export async function ringReport(cluster: RunningCluster) {
       slots: metaState.table.slotsOf(plan.group),
     })),
   };
+}
+
+export function nodesText(ids: readonly NodeId[]): string {
+  return `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }

@@ -1,16 +1,18 @@
-import type { NodeSettings, NodeStatus } from "@ringtide/cluster";
-import { isLoopback, type NodeId } from "@ringtide/common";
+import type { NodeStatus } from "@ringtide/cluster";
+import type { NodeId } from "@ringtide/common";
 import type { Problem, Remark } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
-import { isReachable } from "./reports.ts";
+import { passwordProblems } from "./password-problems.ts";
+import { nodesText } from "./reports.ts";
+import { secretProblems, secretRemarks } from "./secret.ts";
 
 /** Finds unsafe or inconsistent settings, and mixed versions. */
 export function settingProblems(evidence: Evidence): readonly Problem[] {
   return [
     ...readOnly(evidence),
-    ...withoutPassword(evidence),
-    ...withoutSecret(evidence),
+    ...passwordProblems(evidence),
+    ...secretProblems(evidence),
     ...tlsDiffers(evidence),
     ...replicasDiffer(evidence),
     ...versionsDiffer(evidence),
@@ -18,8 +20,12 @@ export function settingProblems(evidence: Evidence): readonly Problem[] {
   ];
 }
 
-/** Notes a held upgrade, which is easy to forget. */
 export function settingRemarks(evidence: Evidence): readonly Remark[] {
+  return [...heldUpgrade(evidence), ...secretRemarks(evidence)];
+}
+
+/** A held upgrade is easy to forget. */
+function heldUpgrade(evidence: Evidence): readonly Remark[] {
   return holdsOf(evidence)
     .filter(({ isEffective }) => isEffective)
     .map(({ ids }) => ({
@@ -69,32 +75,6 @@ function readOnly({ isReadOnly = false }: Evidence): readonly Problem[] {
   ];
 }
 
-function withoutPassword({ isOpen, statuses }: Evidence): readonly Problem[] {
-  if (!isOpen || !isReachable(statuses)) return [];
-  return [
-    {
-      problem: "no-password",
-      text: "the cluster is reachable from other machines, and root has its initial password: anyone has full access",
-      advice:
-        "configure clients with a user name, then set a password: ALTER USER root SET PASSWORD '…' (docs/users.md)",
-      commands: ["ALTER USER root SET PASSWORD '<new password>'"],
-    },
-  ];
-}
-
-function withoutSecret(evidence: Evidence): readonly Problem[] {
-  // With TLS required on all ports, a caller needs a certificate to act as a node.
-  const isOpen = ({ hasSecret, bindHost, tls }: NodeSettings) =>
-    !hasSecret && tls !== "required" && !isLoopback(bindHost);
-  const open = nodesBy(evidence, ({ settings }) => (settings !== undefined && isOpen(settings) ? true : undefined));
-  return Array.from(open.values(), (ids) => ({
-    problem: "no-secret",
-    text: `${nodesText(ids)} can be reached from other machines, and internal_secret is not set: anyone who can reach the internal ports can act as a node`,
-    advice: "set the same internal_secret on all nodes, and restart them all",
-    commands: ["openssl rand -hex 32  # prints a value for internal_secret"],
-  }));
-}
-
 function tlsDiffers(evidence: Evidence): readonly Problem[] {
   const modes = nodesBy(evidence, ({ settings }) => (settings === undefined ? undefined : (settings.tls ?? "off")));
   if (modes.size < 2) return [];
@@ -136,8 +116,4 @@ function versionsDiffer(evidence: Evidence): readonly Problem[] {
       commands: [nodetool(evidence, "status")],
     },
   ];
-}
-
-function nodesText(ids: readonly NodeId[]): string {
-  return `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }

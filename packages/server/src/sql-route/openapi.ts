@@ -161,7 +161,7 @@ export const OPENAPI = {
   components: {
     securitySchemes: {
       basic: { type: "http", scheme: "basic" },
-      bearer: { type: "http", scheme: "bearer", bearerFormat: "USER:PASSWORD" },
+      bearer: { type: "http", scheme: "bearer", bearerFormat: "a token from CREATE TOKEN, or USER:PASSWORD" },
       user: { type: "apiKey", in: "query", name: "u" },
       password: { type: "apiKey", in: "query", name: "p" },
     },

@@ -57,7 +57,11 @@ export class SqlRoute implements UserRoute<Caller> {
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
     const asked = await readRequest(request);
     const prepared = asked.format === "xlsx" ? await prepareDownload(asked, request, caller) : undefined;
-    const sender = { protocol: "sql", abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded) } as const;
+    const sender = {
+      user: caller.principal.name,
+      protocol: "sql",
+      abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
+    } as const;
     return caller.node.sessions.writeGate.runSql(sender, [asked.sql], () => this.run(asked, request, caller, prepared));
   }
 

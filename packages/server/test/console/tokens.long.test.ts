@@ -95,7 +95,6 @@ it("logs a damaged or unwritable file, and accepts new logins", async () => {
   rmSync(directory, { recursive: true });
   expect(await tokens.userOf(await tokens.issue("ann", CREDENTIAL), unchanged)).toBe("ann");
   expect(lines.map(({ message }) => message)).toEqual([
-    "found no saved console logins",
     "failed to read the console logins: their users must log in again",
     "failed to save the console logins: they end when this node stops",
   ]);

@@ -5,6 +5,8 @@ import type { Principal } from "./principal.ts";
 export interface AuditEvent {
   readonly event: "log-in" | "log-in refused" | "refused" | "users changed" | "deletes" | "order";
   readonly user: string;
+  /** The name of the token with which the user logged in. */
+  readonly token?: string;
   readonly from: string;
   /** The configuration key of the port that the client connected to. */
   readonly door: (typeof ENDPOINTS)[EndpointName]["port"];
@@ -21,7 +23,7 @@ const MAX_LENGTH = 2000;
 
 /** Builds an event for an action of a logged-in user. */
 export function eventOf(
-  { name, from, endpoint }: Principal,
+  { name, token, from, endpoint }: Principal,
   event: AuditEvent["event"],
   what: string,
   reason?: string,
@@ -30,6 +32,7 @@ export function eventOf(
   return {
     event,
     user: name,
+    ...(token?.name !== undefined && { token: token.name }),
     from,
     door: ENDPOINTS[endpoint].port,
     what: shown,

@@ -1,5 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { asRingtideError, ENDPOINTS, RingtideError, sleep } from "@ringtide/common";
+import { asRingtideError, ENDPOINTS, RingtideError, saltOf, sleep } from "@ringtide/common";
 import type { QueryStatement } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
 import type { Session } from "../session.ts";
@@ -43,18 +43,30 @@ export class Guard {
   }
 
   /** Audits a login, except while the cluster requires no passwords, when the user name means nothing. */
-  noteLogIn({ name: user, credential, from, endpoint }: Principal): void {
-    if (credential !== undefined) this.#audit({ event: "log-in", user, from, door: ENDPOINTS[endpoint].port });
+  noteLogIn({ name: user, credential, token, from, endpoint }: Principal): void {
+    if (credential === undefined) return;
+    const named = token?.name !== undefined && { token: token.name };
+    this.#audit({ event: "log-in", user, ...named, from, door: ENDPOINTS[endpoint].port });
   }
 
   note(principal: Principal, event: AuditEvent["event"], what: string, reason?: string): void {
     this.#audit(eventOf(principal, event, what, reason));
   }
 
-  /** Throws UNAUTHENTICATED if the user was dropped or the password has changed since the login. */
+  /** Throws UNAUTHENTICATED if the user was dropped, the password has changed or the token has ended since the login. */
   requireCurrent(principal: Principal): void {
-    if (!this.rights.isCurrent(principal))
-      throw new RingtideError("UNAUTHENTICATED", "the user was dropped or has a new password: log in again");
+    if (this.rights.isCurrent(principal)) return;
+    throw new RingtideError("UNAUTHENTICATED", endOfLogIn(principal));
+  }
+
+  /**
+   * Returns the salt of the password, by which the meta group tells the user from a later one of the same name. A token
+   * outlasts the password that its user had at the login.
+   */
+  saltOf(principal: Principal): string {
+    if (principal.token === undefined) return saltOf(principal.credential ?? "");
+    this.requireCurrent(principal);
+    return saltOf(this.#options.cluster.metaState.access.credentialOf(principal.name) ?? "");
   }
 
   /** Throws NO_PERMISSION if the user lacks one of the privileges. `what` describes the call in the audit log. */
@@ -76,6 +88,7 @@ export class Guard {
   watch(principal: Principal, statement: QueryStatement): QueryWatch {
     const { access } = this.#options.cluster.metaState;
     let checked = access.changes;
+    const mayEndByItself = principal.token !== undefined || principal.hasEnded !== undefined;
     const needs = needsToQuery(statement);
     const view = this.rights.viewOf(principal.name, needs);
     // A running query must keep the privilege on everything that it reads.
@@ -86,9 +99,13 @@ export class Guard {
       view,
       end: this.limits.begin(principal.name, 0),
       check: () => {
-        if (access.changes === checked) return;
-        if (!this.rights.isCurrent(principal))
-          throw new RingtideError("UNAUTHENTICATED", "the user of this query was dropped or has a new password");
+        const hasChanged = access.changes !== checked;
+        if ((hasChanged || mayEndByItself) && !this.rights.isCurrent(principal))
+          throw new RingtideError(
+            "UNAUTHENTICATED",
+            "the user of this query was dropped or has a new password, or the login has ended",
+          );
+        if (!hasChanged) return;
         const need = this.rights.missing(principal.name, read);
         if (need !== undefined) throw noPermission(principal.name, need);
         checked = access.changes;
@@ -130,4 +147,10 @@ export class Guard {
       throw error;
     }
   }
+}
+
+function endOfLogIn({ name, token }: Principal): string {
+  if (token === undefined) return "the user was dropped or has a new password: log in again";
+  if (token.name === undefined) return "this login of the console has ended: log in again";
+  return `the token ${token.name} of user ${name} was dropped or has expired: use another one`;
 }

@@ -9,6 +9,7 @@ import { View } from "./view.ts";
 /** The part of the cluster that access control uses. */
 export interface UsersApi {
   readonly metaState: Pick<ClusterApi["metaState"], "access">;
+  readonly time: Pick<ClusterApi["time"], "nowMs">;
   readonly coordinator: Pick<ClusterApi["coordinator"], "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -25,9 +26,12 @@ export class Rights {
     this.#options = options;
   }
 
-  /** False once the user was dropped or the password has changed, which requires a new login. */
-  isCurrent({ name, credential }: Principal): boolean {
-    const { access } = this.#options.cluster.metaState;
+  /** False once a new login is required: the user was dropped, the password has changed, or the token has ended. */
+  isCurrent({ name, credential, token, hasEnded }: Principal): boolean {
+    if (hasEnded?.() === true) return false;
+    const { metaState, time } = this.#options.cluster;
+    const { access } = metaState;
+    if (token !== undefined) return access.tokens.isValid(token.hash, time.nowMs);
     return access.hasUser(name) && isSamePassword(access.credentialOf(name), credential);
   }
 

@@ -1,9 +1,9 @@
 import { type Access, type AccessCommand, type GrantedPath, type PrivilegeChange, ROOT_USER } from "@ringtide/cluster";
 import {
+  checkRootPassword,
   hasCode,
   isPathPrivilege,
   laterNamesOf,
-  type Passwords,
   PRIVILEGES,
   type RequestId,
   RingtideError,
@@ -16,15 +16,10 @@ import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 import type { Principal } from "./principal.ts";
 import { leftAfterRevoke, overlaps, pathsToRevoke } from "./revoking.ts";
-import type { UsersApi } from "./rights.ts";
+import { requirePasswordLogIn, TokenStatements, type TokenStatementsOptions } from "./token-statements.ts";
 
 type Listing = Extract<AccessStatement, { readonly kind: "listUsers" | "listRoles" | "listPrivileges" }>;
 export type AccessChange = Exclude<AccessStatement, Listing>;
-
-export interface AccessStatementsOptions {
-  readonly cluster: UsersApi;
-  readonly passwords: Passwords;
-}
 
 interface ChangedAccess {
   readonly affected: number;
@@ -33,16 +28,19 @@ interface ChangedAccess {
 
 /** Executes the statements about users, roles and privileges. */
 export class AccessStatements {
-  readonly #options: AccessStatementsOptions;
+  readonly tokens: TokenStatements;
+  readonly #options: TokenStatementsOptions;
 
-  constructor(options: AccessStatementsOptions) {
+  constructor(options: TokenStatementsOptions) {
     this.#options = options;
+    this.tokens = new TokenStatements(options);
   }
 
   /** Users who change their own password stay logged in to this session. */
   async change(session: Session, request: RequestId | undefined, statement: AccessChange): Promise<ChangedAccess> {
     const { coordinator } = this.#options.cluster;
     const { principal } = session;
+    if (statement.kind === "setPassword") requirePasswordLogIn(principal, "change passwords");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
     if (command.kind === "revokePrivileges" && !("isExact" in statement))
@@ -50,6 +48,7 @@ export class AccessStatements {
     const { affected } = await coordinator.writeMeta(request, command);
     if (command.kind === "setCredential" && command.user === principal.name)
       session.principal = { ...principal, credential: command.credential };
+    if (command.kind === "setCredential") return { affected, notes: this.tokens.notesOnNewPassword(command.user) };
     return { affected, notes: command.kind === "grantPrivileges" ? notesOnIgnoredPaths(command) : [] };
   }
 
@@ -130,8 +129,10 @@ function notesOnIgnoredPaths({ grantee, name, privileges, paths }: PrivilegeChan
 
 /** Only root may change root's password. Otherwise a user with MODIFY_PASSWORD could become root. */
 function refuseForRoot({ name }: Principal, statement: AccessChange): void {
-  if (statement.kind !== "setPassword" || statement.user !== ROOT_USER || name === ROOT_USER) return;
-  throw new RingtideError("NO_PERMISSION", "only the user root may change the password of root");
+  if (statement.kind !== "setPassword" || statement.user !== ROOT_USER) return;
+  if (name !== ROOT_USER)
+    throw new RingtideError("NO_PERMISSION", "only the user root may change the password of root");
+  checkRootPassword(statement.password);
 }
 
 function requireKnown(access: Access, what: Grantee, name: string): void {

@@ -6,6 +6,14 @@ import { type Need, on } from "./needs.ts";
 
 type Owned = Pick<ContinuousQuery, "order" | "isOrphan">;
 
+/** What the runs of a query or rule need from its owner. */
+export interface QueryUsage {
+  readonly needs: readonly Need[];
+  /** The patterns that runs may read and write. With wildcards, the owner's privileges decide which series they cover. */
+  readonly reads: readonly string[];
+  readonly writes: readonly string[];
+}
+
 /** What differs between alert rules and continuous queries. */
 interface StoredKind<Query> {
   readonly noun: "alert" | "continuous query";

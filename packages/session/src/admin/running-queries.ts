@@ -1,5 +1,5 @@
 import type { ListedQuery, OwnQueries, QueriesRequest } from "@ringtide/cluster";
-import { asRingtideError, ENDPOINTS, type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, ENDPOINTS, type NodeId, RingtideError, TICKS_PER_MS, withoutTokens } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
 import { DataType, eraOf } from "@ringtide/tsfile";
@@ -65,7 +65,7 @@ export class RunningQueries {
       id,
       since,
       beganMs: this.#options.clock.monotonicMs(),
-      sql,
+      sql: withoutTokens(sql),
       principal,
       dialect,
       origin,

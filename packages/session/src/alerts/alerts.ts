@@ -1,4 +1,5 @@
 import {
+  type ContinuousQuery,
   firingOf,
   isOwnInstance,
   type NodeStatus,
@@ -16,13 +17,12 @@ import {
   Pacer,
   type RequestId,
   RingtideError,
-  saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import type { StatementOf } from "../access/needs.ts";
-import { isOwner, StoredQueryAccess } from "../access/stored-queries.ts";
+import { on, type StatementOf } from "../access/needs.ts";
+import { isOwner, type QueryUsage, StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -54,14 +54,14 @@ const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING A
 
 /** Creates, drops, tests and lists alert rules, and runs those assigned to this node. */
 export class Alerts {
+  readonly access: StoredQueryAccess<StoredRule>;
   readonly #options: SessionServiceOptions;
   readonly #parts: AlertParts;
-  readonly #access: StoredQueryAccess<StoredRule>;
 
   constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules" | "watermarks">) {
     this.#options = options;
     this.#parts = { ...parts, rules: new StoredRules(options.precision), watermarks: { series: 0 } };
-    this.#access = new StoredQueryAccess(options.cluster, parts.guard, {
+    this.access = new StoredQueryAccess(options.cluster, parts.guard, {
       noun: "alert",
       plural: "alerts",
       notFound: "ALERT_NOT_FOUND",
@@ -111,7 +111,7 @@ export class Alerts {
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
       ...(former && { formerPaths: formerPathsOf(this.#parts.rules, former, rule.readPaths) }),
     };
-    const salt = saltOf(principal.credential ?? "");
+    const salt = this.#parts.guard.saltOf(principal);
     const definition = { order, salt, receiver, labels };
     const time = (ticks: bigint): string => formatTimestamp(ticks, precision, zone);
     const replaced = former && { ...former, progress: latestProgress(statuses.values())(former) };
@@ -134,7 +134,7 @@ export class Alerts {
 
   async #findReplaced(session: Session, name: string, sql: string): Promise<StoredRule | undefined> {
     await this.#options.cluster.coordinator.catchUpMetaForWrite();
-    return this.#access.find(name) && (await this.#access.requireManage(session, name, sql));
+    return this.access.find(name) && (await this.access.requireManage(session, name, sql));
   }
 
   async changePause(
@@ -143,7 +143,7 @@ export class Alerts {
     statement: StatementOf<"pauseAlert" | "resumeAlert">,
     request: StatementRequest,
   ): Promise<AlertOutcome> {
-    const stored = await this.#access.requireManage(session, statement.name, request.sql);
+    const stored = await this.access.requireManage(session, statement.name, request.sql);
     if (stored === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${statement.name}`);
     const pauses = new Pauses(this.#options, this.#parts);
     const call = { session, id, request, stored };
@@ -179,13 +179,13 @@ export class Alerts {
     const { cluster } = this.#options;
     await requireAgreedMs(this.#options);
     const at = String(cluster.time.nowTicks());
-    return this.#access.drop(session, id, { kind: "dropAlert", name, at }, sql);
+    return this.access.drop(session, id, { kind: "dropAlert", name, at }, sql);
   }
 
   /** Sends a message from this node. It has the rule's name and labels, so that it is routed like a real one. */
   async test(session: Session, name: string, { sql, signal }: StatementRequest): Promise<ResultSet> {
     const { cluster, precision } = this.#options;
-    const rule = await this.#access.requireReadable(session, name, sql);
+    const rule = await this.access.requireReadable(session, name, sql);
     const { receiver, labels } = rule.alert;
     if (receiver === undefined)
       throw new RingtideError(
@@ -232,7 +232,7 @@ export class Alerts {
     const reads = new Map(this.paths().map((rule) => [rule.query.order.name, rule.reads]));
     const visible = this.#visibleTo(session).map((rule) => this.#hidePausedInstances(session, rule));
     const hidden = visible
-      .filter((rule) => rule.alert.droppedAt === undefined && !this.#access.maySeeDefinition(session, rule))
+      .filter((rule) => rule.alert.droppedAt === undefined && !this.access.maySeeDefinition(session, rule))
       .map(({ order }) => order.name);
     const states = this.#statesOf(visible, statuses, session).map((state) => {
       const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
@@ -246,14 +246,14 @@ export class Alerts {
       notes: [
         ...(rows.notes ?? []),
         ...notesOnUnreadable("statements and errors", hidden),
-        ...this.#access.notesOnHidden(session),
+        ...this.access.notesOnHidden(session),
       ],
     };
   }
 
   #hidePausedInstances(session: Session, rule: StoredRule): StoredRule {
     if (rule.alert.pauses === undefined) return rule;
-    const mayRead = this.#access.instanceFilter(session, rule);
+    const mayRead = this.access.instanceFilter(session, rule);
     const pauses = rule.alert.pauses.map((pause, index) =>
       pause.instance === undefined || mayRead(pause.from)
         ? pause
@@ -272,7 +272,7 @@ export class Alerts {
       const { name } = rule.order;
       const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
       if (episodes.length === 0) continue;
-      const mayRead = this.#access.instanceFilter(session, rule);
+      const mayRead = this.access.instanceFilter(session, rule);
       for (const episode of episodes) {
         const pauses = pausesOfEpisode(rule.alert, episode);
         if (mayRead(episode.startsAt)) firing.push({ name, episode, pauses });
@@ -287,7 +287,7 @@ export class Alerts {
 
   #notesOnInstances(session: Session, hidden: ReadonlySet<string>): readonly string[] {
     const { cluster } = this.#options;
-    const notes = [...notesOnUnreadable("instances", [...hidden]), ...this.#access.notesOnHidden(session)];
+    const notes = [...notesOnUnreadable("instances", [...hidden]), ...this.access.notesOnHidden(session)];
     if (!cluster.metaFreshness.hearsMajority)
       notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
     return notes;
@@ -295,7 +295,7 @@ export class Alerts {
 
   async showPending(session: Session): Promise<ResultSet> {
     const rules = this.#visibleTo(session).filter(({ alert }) => alert.pending !== undefined);
-    const hidden = new Set(rules.filter((rule) => !this.#access.mayRead(session, rule)).map(({ order }) => order.name));
+    const hidden = new Set(rules.filter((rule) => !this.access.mayRead(session, rule)).map(({ order }) => order.name));
     const pending = rules
       .filter(({ order }) => !hidden.has(order.name))
       .flatMap(({ order: { name }, alert: { pending = [] } }) =>
@@ -306,7 +306,7 @@ export class Alerts {
   }
 
   showHistory(session: Session, statement: StatementOf<"showAlertHistory">): Promise<ResultSet> {
-    return showHistory(this.#options, this.#access, session, statement);
+    return showHistory(this.#options, this.access, session, statement);
   }
 
   /** Returns the patterns that each current rule reads. */
@@ -319,10 +319,17 @@ export class Alerts {
     });
   }
 
+  /** Throws if this node cannot parse the rule. */
+  usageOf({ order }: ContinuousQuery): QueryUsage {
+    const { rule } = this.#parts.rules.of(order);
+    if (rule instanceof RingtideError) throw rule;
+    return { needs: on("READ_TIMESERIES", rule.readPaths), reads: rule.readPaths, writes: [] };
+  }
+
   /** Sorted by name. */
   #visibleTo(session: Session): readonly StoredRule[] {
     return this.#options.cluster.metaState.alertRules
-      .filter((rule) => this.#access.maySee(session, rule))
+      .filter((rule) => this.access.maySee(session, rule))
       .sort((a, b) => (a.order.name < b.order.name ? -1 : 1));
   }
 
@@ -341,9 +348,9 @@ export class Alerts {
   ): readonly AlertState[] {
     const progressOf = latestProgress(statuses);
     return rules.map((rule) => {
-      const mayRead = reader !== undefined && this.#access.mayRead(reader, rule);
+      const mayRead = reader !== undefined && this.access.mayRead(reader, rule);
       const state = stateOf(this.#options, this.#parts.rules, rule, progressOf(rule), mayRead);
-      return reader !== undefined && this.#access.maySeeDefinition(reader, rule) ? state : withoutDefinition(state);
+      return reader !== undefined && this.access.maySeeDefinition(reader, rule) ? state : withoutDefinition(state);
     });
   }
 }

@@ -102,12 +102,15 @@ export class RuleRuns implements Job {
       assignment.notBeforeMs = clock.monotonicMs() + LOOK_EVERY_MS;
       return;
     }
+    const { user } = assignment.order;
     try {
       const rule = this.#requireRule();
       this.#notePause(rule, now);
       const at = this.#nextRun(rule, alert, now);
       if (at <= now) await this.#evaluate(rule, alert, at, now);
     } catch (error) {
+      // The former owner may have been dropped during the run, which the new one then repeats.
+      if (assignment.order.user !== user) return;
       if (!assignment.over.signal.aborted) await this.#failed(alert, asRingtideError(error));
       throw error;
     }
@@ -125,12 +128,12 @@ export class RuleRuns implements Job {
 
   #requireRule(): Rule {
     const { rule } = this.#parsed;
-    const { place, order } = this.#assignment.query;
+    const { query, order } = this.#assignment;
     if (rule instanceof RingtideError) throw rule;
-    if (this.#options.cluster.metaState.alertRules.some((stored) => stored.place === place && stored.isOrphan))
+    if (this.#options.cluster.metaState.alertRules.some((stored) => stored.place === query.place && stored.isOrphan))
       throw new RingtideError(
         "NO_PERMISSION",
-        `the creator of the alert, ${order.user}, was dropped: take it over with CREATE OR REPLACE ALERT, or drop it`,
+        `the owner of the alert, ${order.user}, was dropped: take it over with REASSIGN OWNED or CREATE OR REPLACE ALERT, or drop it`,
       );
     return rule;
   }
@@ -205,7 +208,7 @@ export class RuleRuns implements Job {
     const verdicts = await blindSpots.withLateWindows(run, keys, onTime);
     // Deliveries may have freed space meanwhile.
     const current = metaState.alertOf(assignment.query) ?? alert;
-    const budget = new InstanceBudget(current, assignment.query.order.user, metaState.alertRules);
+    const budget = new InstanceBudget(current, assignment.order.user, metaState.alertRules);
     const canBeSilent = rule.measurements.includes("*") || rule.aggregates.some(({ isCount }) => isCount);
     const omitsSilent = ignoresSilence && canBeSilent;
     const afterFor = this.#applyFor(rule, current, verdicts, { at, omitsSilent });
@@ -246,13 +249,13 @@ export class RuleRuns implements Job {
     { at, omitsSilent }: { readonly at: bigint; readonly omitsSilent: boolean },
   ): PendingOutcome {
     if (forTicks === 0n && alert.pending === undefined) return { verdicts, expired: [], notes: [] };
-    const { last = at, query } = this.#assignment;
+    const { last = at, order } = this.#assignment;
     return applyFor(verdicts, {
       at,
       forTicks,
       skippedTicks: later(0n, at - last - everyTicks),
       pending: alert.pending ?? [],
-      budget: new InstanceBudget(alert, query.order.user, this.#options.cluster.metaState.alertRules, "pending"),
+      budget: new InstanceBudget(alert, order.user, this.#options.cluster.metaState.alertRules, "pending"),
       isOverflowFiring: overflowOf(firingOf(alert)) > 0,
       omitsSilent,
     });

@@ -1,6 +1,7 @@
 import {
   type BlindSpots,
   type ClusterApi,
+  type ContinuousDefinition,
   type ContinuousProgress,
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
@@ -64,6 +65,13 @@ export class Assignment {
     this.#progress = progress;
     this.#serial = serial;
     this.#readBorders();
+  }
+
+  /** The definition that the meta state has now. REASSIGN OWNED changes its owner during an attempt. */
+  get order(): ContinuousDefinition {
+    const { place, attempt, order } = this.query;
+    const { scheduledQueries } = this.#cluster.metaState;
+    return scheduledQueries.find((query) => query.place === place && query.attempt === attempt)?.order ?? order;
   }
 
   /** True when the request numbers approach those of the next attempt. */

@@ -15,13 +15,12 @@ import {
   type PathPattern,
   type RequestId,
   RingtideError,
-  saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { lists, on } from "../access/needs.ts";
-import { StoredQueryAccess } from "../access/stored-queries.ts";
+import { lists, needsToCopy, on } from "../access/needs.ts";
+import { type QueryUsage, StoredQueryAccess } from "../access/stored-queries.ts";
 import { PatternIndex } from "../into/pattern-index.ts";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -113,7 +112,7 @@ export class ContinuousQueries {
     await chains.follow();
     const inexactness = definition.inexactness ?? (chains.feedsItself(definition, name) ? FEEDS_ITSELF : undefined);
     const chainNotes = this.#notesOnChains(session, definition, name);
-    const salt = saltOf(principal.credential ?? "");
+    const salt = this.#parts.guard.saltOf(principal);
     const { affected } = await cluster.coordinator.writeMeta(id, { kind: "createContinuousQuery", order, salt });
     const notes = [
       ...(inexactness === undefined ? [] : [`warning: continuous query ${name} ${inexactness}`]),
@@ -150,7 +149,7 @@ export class ContinuousQueries {
       sql,
     );
     try {
-      const salt = saltOf(principal.credential ?? "");
+      const salt = this.#parts.guard.saltOf(principal);
       await cluster.coordinator.writeMeta(undefined, { kind: "createContinuousQuery", order, salt });
     } catch (error) {
       if (!hasCode(error, "CONTINUOUS_QUERY_EXISTS")) throw error;
@@ -247,6 +246,17 @@ export class ContinuousQueries {
       if (definition instanceof RingtideError) return [];
       return { query, reads: textsOf(definition.reads), writes: textsOf(definition.writes) };
     });
+  }
+
+  /** Throws if this node cannot parse the query. */
+  usageOf({ order }: ContinuousQuery): QueryUsage {
+    const definition = this.#parts.definitions.of(order);
+    if (definition instanceof RingtideError) throw definition;
+    const needs =
+      definition.translated === undefined
+        ? needsToCopy(definition.statement.body)
+        : [...lists(definition.translated.sources), ...on("INSERT_TIMESERIES", definition.translated.targets)];
+    return { needs, reads: textsOf(definition.reads), writes: textsOf(definition.writes) };
   }
 
   /** Returns the queries that the user may see, in order of creation. */

@@ -49,7 +49,20 @@ export class QueryRuns implements JobKind {
     const definition = this.#parts.definitions.of(assignment.query.order);
     if (definition instanceof RingtideError) return definition;
     const lateRows = new LateRowChecks(this.#options, this.#parts);
-    return { schedule: definition.schedule, run: (now) => this.#run(assignment, definition, lateRows, now) };
+    return { schedule: definition.schedule, run: (now) => this.#runAsOwner(assignment, lateRows, now) };
+  }
+
+  async #runAsOwner(assignment: Assignment, lateRows: LateRowChecks, now: bigint): Promise<void> {
+    const { order } = assignment;
+    // `Chains` knows a query by the parsed form of its current definition.
+    const definition = this.#parts.definitions.of(order);
+    if (definition instanceof RingtideError) throw definition;
+    try {
+      await this.#run(assignment, definition, lateRows, now);
+    } catch (error) {
+      // The former owner may have been dropped during the run, which the new one then repeats.
+      if (assignment.order.user === order.user) throw error;
+    }
   }
 
   async #run(assignment: Assignment, definition: Definition, lateRows: LateRowChecks, now: bigint): Promise<void> {

@@ -137,7 +137,7 @@ async function effectOfReadings(
     if (select === undefined) continue;
     // The creator of a downstream query need not be allowed to read the meters.
     const { session, over, kind } = assignment;
-    const { ask } = await actAsCreator(options, parts, { query, session, over, kind }, source, border);
+    const { ask } = await actAsCreator(options, parts, { order: query.order, session, over, kind }, source, border);
     await ask(select, async (working, asked) => {
       const result = await working.open(asked, { mixesDevices: true });
       for await (const _ of result.batches);

@@ -105,7 +105,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   }
 }
 
-type Attempt = Pick<Assignment, "query" | "session" | "over" | "kind">;
+type Attempt = Pick<Assignment, "order" | "session" | "over" | "kind">;
 
 interface Creator extends ReturnType<typeof creatorOf> {
   readonly ask: Ask;
@@ -145,13 +145,13 @@ export function creatorOf(
   assignment: Attempt,
   { dialect }: Pick<Definition, "dialect">,
 ): { readonly session: Session; readonly request: StatementRequest } {
-  const { user: name, zone, sql } = assignment.query.order;
+  const { user: name, zone, sql } = assignment.order;
   const credential = options.cluster.metaState.access.credentialOf(name);
   const principal = { name, credential, from: "", endpoint: "client" } as const;
   const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
   const { signal } = assignment.over;
   const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
-  const request = { ...how, sql, signal, origin: `${assignment.kind} ${assignment.query.order.name}` };
+  const request = { ...how, sql, signal, origin: `${assignment.kind} ${assignment.order.name}` };
   return { session, request };
 }
 

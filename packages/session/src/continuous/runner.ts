@@ -1,5 +1,5 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
-import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf, UserShares } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import { Assignment } from "./assignment.ts";
@@ -19,7 +19,10 @@ export interface JobKind {
   jobOf(assignment: Assignment): Job | RingtideError;
 }
 
-/** The limit on concurrent runs of each kind, so that the top of the hour does not cause a load spike. */
+/**
+ * The limit on concurrent runs of each kind, so that the top of the hour does not cause a load spike. One more may
+ * start for a user who has none.
+ */
 const MAX_RUNS = 2;
 export const LOOK_EVERY_MS = 100;
 /** The limit on queries parsed per pass, so that it does not block the event loop. */
@@ -35,7 +38,10 @@ export class Runner {
   /** Keyed by `place`, the query's number in the meta state. The query that has waited longest comes first. */
   readonly #own = new Map<number, Assignment>();
   readonly #jobs = new WeakMap<Assignment, Job>();
-  readonly #runs: Record<Assignment["kind"], number> = { "continuous query": 0, alert: 0 };
+  readonly #runs: Record<Assignment["kind"], UserShares> = {
+    "continuous query": new UserShares(),
+    alert: new UserShares(),
+  };
   #followed: readonly ContinuousQuery[] | undefined;
   /** An earlier process on this node may have used the attempts below this one, or any if it is undefined. */
   #firstAttempt: number | undefined;
@@ -110,6 +116,18 @@ export class Runner {
     // Following such clocks would write months of empty windows.
     const awaitsConfirmation = doubt !== undefined && doubt.remainingMs === undefined;
     const queryNow = awaitsConfirmation ? ticksOf(agreedMs, this.#options.precision) : now;
+    const startIfDue = (assignment: Assignment, job: Job): void => {
+      if (!this.#hasSlotFor(assignment)) return;
+      const dueBy = assignment.kind === "alert" ? now : queryNow;
+      this.#returnFromFuture(assignment, job.schedule, now);
+      const next = assignment.next ?? job.schedule.first;
+      if (next > dueBy || !this.#hasFreshNumbers(assignment, nowMs)) return;
+      if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert")
+        assignment.setFirstDoubtful(assignment.firstDoubtful ?? next);
+      void this.#take(assignment, job, dueBy);
+    };
+    // A user who has a run gets another slot only after the users who have none.
+    const ofBusyUsers: (readonly [Assignment, Job])[] = [];
     let read = 0;
     for (const assignment of this.#own.values()) {
       const kind = this.#kinds.get(assignment.kind);
@@ -119,15 +137,16 @@ export class Runner {
       const job = this.#jobs.get(assignment);
       if (job === undefined) continue;
       if (job.poll !== undefined && this.#hasFreshNumbers(assignment, nowMs)) job.poll();
-      if (!isIdle || this.#runs[assignment.kind] >= MAX_RUNS) continue;
-      const dueBy = assignment.kind === "alert" ? now : queryNow;
-      this.#returnFromFuture(assignment, job.schedule, now);
-      const next = assignment.next ?? job.schedule.first;
-      if (next > dueBy || !this.#hasFreshNumbers(assignment, nowMs)) continue;
-      if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert")
-        assignment.setFirstDoubtful(assignment.firstDoubtful ?? next);
-      void this.#take(assignment, job, dueBy);
+      if (!isIdle) continue;
+      if (this.#runs[assignment.kind].of(assignment.query.order.user) === 0) startIfDue(assignment, job);
+      else ofBusyUsers.push([assignment, job]);
     }
+    for (const [assignment, job] of ofBusyUsers) startIfDue(assignment, job);
+  }
+
+  #hasSlotFor({ kind, query }: Assignment): boolean {
+    const runs = this.#runs[kind];
+    return runs.total < MAX_RUNS + (runs.of(query.order.user) === 0 ? 1 : 0);
   }
 
   /**
@@ -187,16 +206,16 @@ export class Runner {
 
   /** Tries one run, and moves the query to the back of the queue. Never rejects. */
   async #take(assignment: Assignment, job: Job, now: bigint): Promise<void> {
-    const { place } = assignment.query;
+    const { place, order } = assignment.query;
     assignment.isRunning = true;
-    this.#runs[assignment.kind]++;
+    this.#runs[assignment.kind].add(order.user, 1);
     try {
       await job.run(now);
     } catch (error) {
       this.#failed(assignment, asRingtideError(error));
     }
     assignment.isRunning = false;
-    this.#runs[assignment.kind]--;
+    this.#runs[assignment.kind].add(order.user, -1);
     if (assignment.over.signal.aborted) return;
     this.#own.delete(place);
     this.#own.set(place, assignment);

@@ -79,7 +79,9 @@ export async function statesOf(
       inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),
       skipped: progress.skipped,
-      error: query.isOrphan ? `its creator ${user} was dropped: drop the query, and create it again` : progress.error,
+      error: query.isOrphan
+        ? `its creator ${user} was dropped: give the query to another user with REASSIGN OWNED, or drop it`
+        : progress.error,
     });
   }
   return states.sort((a, b) => (a.name < b.name ? -1 : 1));

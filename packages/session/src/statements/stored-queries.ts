@@ -2,6 +2,7 @@
 
 import { needsToCopy, on, type StatementOf, textsOf } from "../access/needs.ts";
 import { type Entries, type Entry, fromMeta, noPrivilege, numbered, privilege, read, shown } from "./entry.ts";
+import { reassignOwned } from "./ownership.ts";
 
 const CHANGE_PAUSE: Entry<StatementOf<"pauseAlert" | "resumeAlert">> = {
   needs: noPrivilege,
@@ -33,6 +34,14 @@ export const STORED_QUERY_STATEMENTS = {
   showContinuousQueries: read(noPrivilege, (_, execution) =>
     fromMeta(execution, () => execution.continuous.show(execution.session)),
   ),
+
+  reassignOwned: {
+    // The queries will run with the privileges of the new owner. A user who can grant privileges can obtain those anyway.
+    needs: privilege("GRANT_USER_PRIVILEGE"),
+    effect: "admin",
+    audit: "users changed",
+    execute: numbered(reassignOwned),
+  },
 
   createAlert: {
     // With only a part of its pattern, a rule would take hidden devices for removed ones.

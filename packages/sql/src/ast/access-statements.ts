@@ -30,3 +30,15 @@ export type AccessStatement =
       readonly name: string;
       readonly paths: readonly string[];
     };
+
+/** Statements about tokens. `user` is undefined without FOR USER. */
+export type TokenStatement =
+  | {
+      readonly kind: "createToken";
+      readonly name: string;
+      readonly user: string | undefined;
+      /** Undefined for EXPIRES NEVER. */
+      readonly lifetimeMs: number | undefined;
+    }
+  | { readonly kind: "dropToken"; readonly name: string; readonly user: string | undefined }
+  | { readonly kind: "showTokens"; readonly user: string | undefined };

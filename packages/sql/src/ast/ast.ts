@@ -2,7 +2,7 @@ import type { DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
 import type { TypeName } from "../catalogue/data-types.ts";
 import type { Comparison, FunctionName } from "../catalogue/functions.ts";
 import type { Syntax } from "../syntax.ts";
-import type { AccessStatement } from "./access-statements.ts";
+import type { AccessStatement, TokenStatement } from "./access-statements.ts";
 import type { SchemaSearch } from "./search.ts";
 import type {
   AlterDeviceStatement,
@@ -414,6 +414,7 @@ export type SummaryStatement = Summary<Expression>;
 
 export type Statement =
   | AccessStatement
+  | TokenStatement
   | SummaryStatement
   | SelectStatement
   | SelectIntoStatement
@@ -430,6 +431,8 @@ export type Statement =
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "showContinuousQueries" }
+  /** Gives the continuous queries and alert rules of one user to another. */
+  | { readonly kind: "reassignOwned"; readonly from: string; readonly to: string }
   | CreateAlertStatement
   /** `instance` is a device or tag set, as SHOW FIRING ALERTS prints it. */
   | {

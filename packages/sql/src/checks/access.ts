@@ -3,6 +3,7 @@ import {
   checkPassword,
   editDistance,
   isNode,
+  isToken,
   isWildcard,
   PATH_PRIVILEGES,
   PathPattern,
@@ -13,7 +14,11 @@ import {
 import type { IToken } from "chevrotain";
 import type { Grantee } from "../ast/ast.ts";
 import { patternOf, placeOf, unquote } from "../grammar/operand.ts";
-import { Fault, isText, locate, quote } from "../grammar/tokens.ts";
+import { Fault, isText, locate, quote, refuse } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
+import { parseDuration } from "../time/times.ts";
+
+const MAX_LIFETIME_MS = 100n * 365n * 86_400_000n;
 
 /**
  * Returns the name of a user or role, from a string or a word. It is normalized, so that composed and decomposed forms
@@ -26,11 +31,29 @@ export function nameOf(token: IToken): string {
   throw new Fault("SQL_SYNTAX", placeOf(token), `the name ${quote(token.image)} must be quoted`);
 }
 
-/** Like `nameOf`, but also checks that the name is valid for a new user or role. */
-export function newNameOf(what: Grantee, token: IToken): string {
+/** Like `nameOf`, but also checks that the name is valid for a new user, role or token. */
+export function newNameOf(what: Grantee | "token", token: IToken): string {
   const name = nameOf(token);
   locate(placeOf(token), () => checkAccessName(what, name));
   return name;
+}
+
+/** Like `nameOf`, where somebody may paste the value of a token. Errors about an unknown name would repeat it. */
+export function nameBesideToken(token: IToken): string {
+  const name = nameOf(token);
+  if (isToken(name)) refuse(placeOf(token), "this is the value of a token: give a name, as SHOW TOKENS lists it");
+  return name;
+}
+
+/** Reads the duration after EXPIRES. A year has 365 days. */
+export function lifetimeMsOf(token: IToken): number {
+  const place = placeOf(token);
+  const syntax = { ...OWN_SYNTAX, yearsHaveDays: true };
+  const { months, ticks } = locate(place, () => parseDuration(token.image, { precision: "ns", syntax }));
+  if (months > 0) refuse(place, "months differ in length: write the lifetime in days, such as 90d");
+  const lifetimeMs = ticks / 1_000_000n;
+  if (lifetimeMs < 1000n || lifetimeMs > MAX_LIFETIME_MS) refuse(place, "a token expires after 1s to 100y, or NEVER");
+  return Number(lifetimeMs);
 }
 
 export function newPasswordOf(token: IToken): string {

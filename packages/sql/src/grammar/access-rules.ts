@@ -1,6 +1,15 @@
 import { EOF, type IToken, type ParserMethod, type TokenType } from "chevrotain";
+import type { TokenStatement } from "../ast/access-statements.ts";
 import type { AccessStatement, Grantee } from "../ast/ast.ts";
-import { nameOf, newNameOf, newPasswordOf, privilegePathOf, privilegesIn } from "../checks/access.ts";
+import {
+  lifetimeMsOf,
+  nameBesideToken,
+  nameOf,
+  newNameOf,
+  newPasswordOf,
+  privilegePathOf,
+  privilegesIn,
+} from "../checks/access.ts";
 import { placeOf } from "./operand.ts";
 import { SelectRules } from "./select-rules.ts";
 import {
@@ -24,7 +33,7 @@ type PrivilegesOfOne = Omit<Extract<AccessStatement, { privileges: unknown }>, "
 
 const GRANTEE_WORDS: ReadonlySet<TokenType> = new Set([K.PRIVILEGES, K.USER, K.ROLE]);
 
-/** Grammar rules for users, roles and privileges. */
+/** Grammar rules for users, roles, privileges and tokens. */
 export class AccessRules extends SelectRules {
   protected readonly newUser: ParserMethod<[], AccessStatement> = this.RULE("newUser", () => {
     this.CONSUME(K.USER);
@@ -68,6 +77,43 @@ export class AccessRules extends SelectRules {
       (): AccessStatement => ({ kind: "setPassword", user: nameOf(name), password: newPasswordOf(password) }),
     );
   });
+
+  protected readonly newToken: ParserMethod<[], TokenStatement> = this.RULE("newToken", () => {
+    this.CONSUME(K.TOKEN);
+    const name = this.SUBRULE(this.accessName);
+    const user = this.SUBRULE(this.tokenOwner);
+    this.CONSUME(K.EXPIRES);
+    const lifetime = this.OR([{ ALT: () => this.CONSUME(DurationText) }, { ALT: () => this.CONSUME(K.NEVER) }]);
+    return this.ACTION(
+      (): TokenStatement => ({
+        kind: "createToken",
+        name: newNameOf("token", name),
+        user,
+        lifetimeMs: lifetime.tokenType === K.NEVER ? undefined : lifetimeMsOf(lifetime),
+      }),
+    );
+  });
+
+  protected readonly oldToken: ParserMethod<[], TokenStatement> = this.RULE("oldToken", () => {
+    this.CONSUME(K.TOKEN);
+    const name = this.SUBRULE(this.accessName);
+    const user = this.SUBRULE(this.tokenOwner);
+    return this.ACTION((): TokenStatement => ({ kind: "dropToken", name: nameBesideToken(name), user }));
+  });
+
+  protected readonly showTokens: ParserMethod<[], TokenStatement> = this.RULE("showTokens", (): TokenStatement => {
+    this.CONSUME(K.TOKENS);
+    return { kind: "showTokens", user: this.SUBRULE(this.tokenOwner) };
+  });
+
+  private readonly tokenOwner: ParserMethod<[], string | undefined> = this.RULE("tokenOwner", () =>
+    this.OPTION(() => {
+      this.CONSUME(K.FOR);
+      this.CONSUME(K.USER);
+      const name = this.SUBRULE(this.accessName);
+      return this.ACTION(() => nameBesideToken(name));
+    }),
+  );
 
   protected readonly grant: ParserMethod<[], AccessStatement> = this.RULE("grant", () => {
     this.CONSUME(K.GRANT);
@@ -260,7 +306,7 @@ export class AccessRules extends SelectRules {
     return this.ACTION(() => (token.tokenType === K.USER ? "user" : "role"));
   });
 
-  /** The name of a user or role. A bare word can look like a path (`root`), a number or a date. */
+  /** The name of a user, role or token. A bare word can look like a path (`root`), a number or a date. */
   protected readonly accessName: ParserMethod<[], IToken> = this.RULE("accessName", () =>
     this.OR([
       { ALT: () => this.CONSUME(Word) },

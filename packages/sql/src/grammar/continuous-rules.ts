@@ -8,6 +8,16 @@ import { Comma, Fault, K } from "./tokens.ts";
 
 /** Grammar rules for continuous queries. */
 export class ContinuousRules extends AccessRules {
+  protected readonly reassignOwned: ParserMethod<[], Statement> = this.RULE("reassignOwned", () => {
+    this.CONSUME(K.REASSIGN);
+    this.CONSUME(K.OWNED);
+    this.CONSUME(K.BY);
+    const from = this.SUBRULE(this.accessName);
+    this.CONSUME(K.TO);
+    const to = this.SUBRULE1(this.accessName);
+    return this.ACTION((): Statement => ({ kind: "reassignOwned", from: nameOf(from), to: nameOf(to) }));
+  });
+
   protected readonly newContinuousQuery: ParserMethod<[], Statement> = this.RULE("newContinuousQuery", () => {
     const name = this.SUBRULE(this.continuousName);
     const resample = this.OPTION(() => this.SUBRULE(this.resample));

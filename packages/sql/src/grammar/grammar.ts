@@ -74,6 +74,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.testAlert) },
       { ALT: () => this.SUBRULE(this.pauseAlert) },
       { ALT: () => this.SUBRULE(this.resumeAlert) },
+      { ALT: () => this.SUBRULE(this.reassignOwned) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;
@@ -164,6 +165,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.newSeriesOfTemplate) },
       { ALT: () => this.SUBRULE(this.newUser) },
       { ALT: () => this.SUBRULE(this.newRole) },
+      { ALT: () => this.SUBRULE(this.newToken) },
       { ALT: () => this.SUBRULE(this.schemaSnapshot) },
       { ALT: () => this.SUBRULE(this.newContinuousQuery) },
       { ALT: () => this.SUBRULE(this.createAlert) },
@@ -198,6 +200,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.oldSeriesOfTemplate) },
       { ALT: () => this.SUBRULE(this.oldUser) },
       { ALT: () => this.SUBRULE(this.oldRole) },
+      { ALT: () => this.SUBRULE(this.oldToken) },
       { ALT: () => this.SUBRULE(this.oldContinuousQuery) },
       { ALT: () => this.SUBRULE(this.dropAlert) },
     ]);

@@ -24,11 +24,13 @@ import {
   lengthOf,
   OpenRound,
   quote,
+  REASSIGN_WORDS,
   RootPath,
   SingleQuoted,
   SingleValue,
   SuffixPath,
   symbolOf,
+  TOKEN_KEYWORDS,
 } from "./tokens.ts";
 
 const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
@@ -216,6 +218,20 @@ class Scanner {
     return this.#tokens.at(-2)?.tokenType === SELECT;
   }
 
+  #reassignKeyword(word: string): TokenType | undefined {
+    const { length } = this.#tokens;
+    const expected = REASSIGN_WORDS[length];
+    if (expected === undefined || word.toUpperCase() !== expected) return undefined;
+    return length === 0 || this.#tokens[0]?.tokenType === K.REASSIGN ? K[expected] : undefined;
+  }
+
+  #tokenKeyword(word: string): TokenType | undefined {
+    const [first, second] = this.#tokens;
+    const verb = first?.tokenType;
+    if (verb !== K.CREATE && verb !== K.DROP && verb !== K.SHOW) return undefined;
+    return second === undefined || second.tokenType === K.TOKEN ? TOKEN_KEYWORDS.get(word.toUpperCase()) : undefined;
+  }
+
   #alertKeyword(word: string): TokenType | undefined {
     const [first, second] = this.#tokens;
     const beginsStatement =
@@ -228,7 +244,9 @@ class Scanner {
   /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
-    const type = written.startsWith("`") ? backQuotedType(path) : (this.#alertKeyword(path) ?? wordType(path));
+    const type = written.startsWith("`")
+      ? backQuotedType(path)
+      : (this.#reassignKeyword(path) ?? this.#tokenKeyword(path) ?? this.#alertKeyword(path) ?? wordType(path));
     const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
     const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.

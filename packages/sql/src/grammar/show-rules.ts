@@ -21,6 +21,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showOfCluster) },
       { ALT: () => this.SUBRULE(this.showAlerts) },
       { ALT: () => this.SUBRULE(this.showAlertHistory) },
+      { ALT: () => this.SUBRULE(this.showTokens) },
       {
         ALT: (): Statement => {
           this.CONSUME(K.USAGE);

@@ -1,10 +1,10 @@
-import { type ErrorCode, type QueryRule, RingtideError } from "@ringtide/common";
+import { type ErrorCode, type QueryRule, RingtideError, withoutTokens } from "@ringtide/common";
 import { createToken, type IToken, type TokenType } from "chevrotain";
 import type { Place } from "../ast/ast.ts";
 
 /** Shortens a piece of input for a message, to at most 40 characters. */
 export function shorten(text: string): string {
-  return text.length > 40 ? `${text.slice(0, 37)}...` : text;
+  return text.length > 40 ? `${withoutTokens(text).slice(0, 37)}...` : text;
 }
 
 /**
@@ -303,7 +303,15 @@ const ALERT_WORDS = [
   "INSTANCE",
 ] as const;
 
+/** Keywords only as the first words of a statement, in this order. Elsewhere they are identifiers. */
+export const REASSIGN_WORDS = ["REASSIGN", "OWNED"] as const;
+
+/** Keywords only in the statements about tokens. Elsewhere they are identifiers. */
+const TOKEN_WORDS = ["TOKEN", "TOKENS", "EXPIRES", "NEVER"] as const;
+
 type KeywordName =
+  | (typeof TOKEN_WORDS)[number]
+  | (typeof REASSIGN_WORDS)[number]
   | (typeof ALERT_WORDS)[number]
   | (typeof RESERVED)[number]
   | (typeof NOT_RESERVED)[number]
@@ -342,7 +350,7 @@ function keywordTokens(): Record<KeywordName, TokenType> {
     const role = IN_EXPRESSIONS[name];
     tokens[name] = createToken({ name, categories: role === undefined ? Word : [Word, role] });
   }
-  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE, ...ALERT_WORDS])
+  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE, ...REASSIGN_WORDS, ...TOKEN_WORDS, ...ALERT_WORDS])
     tokens[name] = createToken({ name, categories: Name });
   return tokens as Record<KeywordName, TokenType>;
 }
@@ -354,8 +362,11 @@ const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE", "DEBUG", "
 
 export const ALERT_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(ALERT_WORDS.map((word) => [word, K[word]]));
 
+export const TOKEN_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(TOKEN_WORDS.map((word) => [word, K[word]]));
+
+const OF_SOME_STATEMENTS: ReadonlySet<string> = new Set([...ALERT_WORDS, ...REASSIGN_WORDS, ...TOKEN_WORDS]);
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(
-  Object.entries(K).filter(([word]) => !ALERT_KEYWORDS.has(word)),
+  Object.entries(K).filter(([word]) => !OF_SOME_STATEMENTS.has(word)),
 );
 /** For each first letter, a bit mask of keyword lengths. It rules out most other words without a map lookup. */
 const keywordLengths = new Int32Array(32);
@@ -382,6 +393,8 @@ export const KEYWORDS: readonly string[] = [
   ...NOT_RESERVED,
   ...ACCESS,
   ...MAINTENANCE,
+  ...REASSIGN_WORDS,
+  ...TOKEN_WORDS,
   ...ALERT_WORDS,
 ].filter((name) => !REFUSED.has(name));
 

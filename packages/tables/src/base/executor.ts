@@ -68,6 +68,8 @@ export interface Login {
   execute(statement: BoundStatement, signal: AbortSignal): AsyncGenerator<ResultPart>;
   /** Sent to the client after its login. */
   readonly notices: readonly string[];
+  /** For a login with a token: aborts with a `SqlError` when that is dropped or expires. */
+  readonly ended?: AbortSignal;
   close(): Promise<void>;
 }
 

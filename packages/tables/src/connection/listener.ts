@@ -94,6 +94,10 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
     if (shared.connections.size >= shared.maxConnections) throw tooManyConnections(shared);
     const connection: Connection = { channel, session, executor: login, clock, timeoutMs };
     channel.signal.addEventListener("abort", () => connection.running?.abort(channel.signal.reason));
+    login.ended?.throwIfAborted();
+    login.ended?.addEventListener("abort", () => {
+      if (login.ended?.reason instanceof SqlError) channel.close(login.ended.reason);
+    });
     shared.connections.set(key.toString("hex"), connection);
     channel.send(message("R", [0])); // Authentication
     channel.send(message("K", [key])); // BackendKeyData

@@ -1,6 +1,8 @@
-import { networkInterfaces } from "node:os";
 import { type ConnectOptions, connect, type ExecuteOptions, isRingtideError, type Session } from "@ringtide/client";
-import { assert, type ErrorCode, isLoopback, isTransient, unlessAborted } from "@ringtide/common";
+
+import { assert, type ErrorCode, isToken, isTransient, unlessAborted } from "@ringtide/common";
+import { isOwnMachine } from "@ringtide/common/node";
+
 import { fail, SqlError, SqlState } from "../base/errors.ts";
 import type { Login } from "../base/executor.ts";
 import type { EngineRequest } from "../engine/messages.ts";
@@ -8,6 +10,7 @@ import { FileTables } from "../files/file-tables.ts";
 import { Schema } from "../schema/schema.ts";
 import type { Engines } from "./engines.ts";
 import type { Results } from "./request.ts";
+import { watchToken } from "./token-watch.ts";
 
 export interface LoginsOptions {
   readonly cluster: Omit<ConnectOptions, "user" | "password">;
@@ -16,6 +19,13 @@ export interface LoginsOptions {
   readonly filesDir: string | undefined;
   /** False lets other machines log in as root while root has no password. */
   readonly needsPassword: boolean;
+}
+
+interface ClientLogin {
+  readonly user: string;
+  readonly password: string;
+  /** The client's address, if it needs a password because it is on another machine. */
+  readonly relaysFor: string | undefined;
 }
 
 const MAX_ZONES = 8;
@@ -48,14 +58,19 @@ export class Logins {
   async logIn(user: string, password: string, clientAddress: string): Promise<Login> {
     let session: Session | undefined;
     try {
-      session = await this.#connect(user, password);
-      if (session === undefined) fail(SqlState.invalidPassword, `password authentication failed for user "${user}"`);
       const needsPassword = this.#options.needsPassword && !isOwnMachine(clientAddress);
+      const login: ClientLogin = { user, password, relaysFor: needsPassword ? clientAddress : undefined };
+      session = await this.#connect(login).catch((error: unknown) => {
+        if (isRingtideError(error, "NO_PERMISSION")) fail(SqlState.invalidAuthorization, error.message);
+        throw error;
+      });
+      if (session === undefined) fail(SqlState.invalidPassword, `password authentication failed for user "${user}"`);
+      // Nodes admit a relayed login without a password until their upgrade completes, or if they need none.
       if (needsPassword && !(await this.#hasPassword(user, session.cluster.clusterUuid))) {
         const message = "until root has a password, other machines can log in only as users that you have created";
         fail(SqlState.invalidAuthorization, message, { hint: "Set one with ringtide set-root-password." });
       }
-      return await this.#loginOf(user, password, session);
+      return await this.#loginOf(login, session);
     } catch (error) {
       await session?.close();
       throw translated(error);
@@ -63,9 +78,9 @@ export class Logins {
   }
 
   /** Returns undefined if the cluster rejects the credentials. */
-  async #connect(user: string, password: string, zone = "UTC"): Promise<Session | undefined> {
+  async #connect(login: ClientLogin, zone = "UTC"): Promise<Session | undefined> {
     try {
-      return await connect({ clientName: "ringtide-tables", ...this.#options.cluster, user, password, zone });
+      return await connect({ clientName: "ringtide-tables", ...this.#options.cluster, ...login, zone });
     } catch (error) {
       if (isRingtideError(error, "UNAUTHENTICATED")) return undefined;
       throw error;
@@ -74,11 +89,8 @@ export class Logins {
 
   /** A successful login does not show this, because a cluster without users treats any name as root. */
   async #hasPassword(user: string, clusterUuid: string): Promise<boolean> {
-    const anonymous = this.#securedCluster === clusterUuid ? undefined : await this.#connect("", "");
-    if (anonymous === undefined) {
-      this.#securedCluster = clusterUuid;
-      return true;
-    }
+    const anonymous = this.#securedCluster === clusterUuid ? undefined : await this.#connectAnonymously(clusterUuid);
+    if (anonymous === undefined) return true;
     try {
       const users = await Array.fromAsync((await anonymous.execute("LIST USER")).objects());
       return user !== "root" && users.some(({ user: name }) => name === user);
@@ -87,14 +99,27 @@ export class Logins {
     }
   }
 
-  async #loginOf(user: string, password: string, session: Session): Promise<Login> {
+  /** Returns undefined if the cluster admits this gateway only with a password. */
+  async #connectAnonymously(clusterUuid: string): Promise<Session | undefined> {
+    try {
+      const session = await this.#connect({ user: "", password: "", relaysFor: undefined });
+      if (session === undefined) this.#securedCluster = clusterUuid;
+      return session;
+    } catch (error) {
+      if (isRingtideError(error, "NO_PERMISSION")) return undefined;
+      throw error;
+    }
+  }
+
+  async #loginOf(login: ClientLogin, session: Session): Promise<Login> {
+    const { user, password } = login;
     const { consistency, timeoutMs } = this.#options;
     // Dates and windows in ringtide('…') follow the connection's TimeZone, but the zone of a session is fixed.
     const sessions = new Map([["UTC", session]]);
     const sessionIn = async (zone: string): Promise<Session> => {
       if (!sessions.has(zone) && sessions.size >= MAX_ZONES)
         fail(SqlState.limitExceeded, `a connection can use ringtide('…') in only ${MAX_ZONES} time zones`);
-      const opened = sessions.get(zone) ?? (await this.#connect(user, password, zone));
+      const opened = sessions.get(zone) ?? (await this.#connect(login, zone));
       if (opened === undefined) fail(SqlState.invalidAuthorization, "the password has changed: connect again");
       // Meanwhile, the connection may have closed, or a canceled statement may have opened the same zone.
       if (sessions.size > 0 && !sessions.has(zone)) sessions.set(zone, opened);
@@ -114,8 +139,11 @@ export class Logins {
     const { notices } = await unlessAborted(schema.list(timeout), timeout).catch((error: Error) => ({
       notices: [`could not list the tables: ${error.message}`],
     }));
+    const ended = new AbortController();
+    if (isToken(password)) void watchToken(session, ended);
     return {
       notices,
+      ended: ended.signal,
       async describe(statement, signal) {
         const results = run({ kind: "describe", statement }, signal);
         let next = await results.next();
@@ -125,17 +153,13 @@ export class Logins {
       },
       execute: (statement, signal) => run({ kind: "execute", statement }, signal),
       async close() {
+        ended.abort();
         const closed = Array.from(sessions.values(), (each) => each.close());
         sessions.clear();
         await Promise.all(closed);
       },
     };
   }
-}
-
-function isOwnMachine(clientAddress: string): boolean {
-  const host = clientAddress.replace(/^::ffff:/, "");
-  return isLoopback(host) || Object.values(networkInterfaces()).some((own) => own?.some((one) => one.address === host));
 }
 
 /** Gives an error of the cluster its SQLSTATE. */

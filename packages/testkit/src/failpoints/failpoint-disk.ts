@@ -24,7 +24,11 @@ export function failpointDisk(inner: Disk, failpoints: Failpoints): Disk {
     return new FailpointFile(file, path, failpoints, step);
   }
 
-  async function replaceFile(path: string, content: Uint8Array): Promise<void> {
+  async function replaceFile(
+    path: string,
+    content: Uint8Array,
+    options?: { readonly isPrivate: boolean },
+  ): Promise<void> {
     const place = `${placeOfFile(path)}.replace`;
     requireRoom(failpoints, path);
     if (failpoints.isDue(`${place}.partial`)) {
@@ -35,7 +39,7 @@ export function failpointDisk(inner: Disk, failpoints: Failpoints): Disk {
       await leaveTemporary(inner, path, content);
       failpoints.die(`${place}.written`);
     }
-    await step(place, () => inner.replaceFile(path, content));
+    await step(place, () => inner.replaceFile(path, content, options));
   }
 
   return {

@@ -13,6 +13,7 @@ const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/snapshots\//, "snapshot"],
   [/\/repair\/[^/]+$/, "repair"],
   [/\/identity\.json$/, "identity"],
+  [/\/secret\.json$/, "secret"],
   [/\/disk\.json$/, "marker"],
   [/\/job\.json$/, "job"],
   // Generations and scrub progress.

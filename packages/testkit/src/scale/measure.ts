@@ -37,7 +37,7 @@ export type Figures = Readonly<Record<keyof typeof FIGURES, number>>;
 
 /** Measures a simulated cluster with default settings that forms with `seeds` nodes, and grows to `nodes`. */
 export async function measureScale(nodes: number, seeds: number = nodes): Promise<Figures> {
-  const flags = { default_replica_num: "3", internal_secret: "simulated" };
+  const flags = { default_replica_num: "3" };
   const cluster = new SimCluster({ seed: 1, nodes: seeds, changes: {}, flags });
   const traffic = new Traffic(cluster);
   await cluster.form();

@@ -1,4 +1,4 @@
-import { groupName, META_GROUP, utf8Text } from "@ringtide/common";
+import { groupName, META_GROUP, tenantOf, utf8Text } from "@ringtide/common";
 import type { SnapshotManifest } from "@ringtide/engine";
 import type { DifferenceCheck } from "./checks/difference-check.ts";
 import { Violation } from "./checks/violation.ts";
@@ -159,6 +159,7 @@ export async function requireEqualReplicas(
 export async function compareReplicas(cluster: SimCluster): Promise<void> {
   cluster.checks.checkRequests();
   compareMetaStates(cluster);
+  checkTenantCounts(cluster);
   const seen = new Map<number, { readonly node: string; readonly manifest: SnapshotManifest }>();
   for (const node of cluster.nodes) {
     const disks = node.node?.cluster.localStatus().disks ?? [];
@@ -177,6 +178,28 @@ export async function compareReplicas(cluster: SimCluster): Promise<void> {
         );
     }
   }
+}
+
+/** Compares each replica's counts of series by tenant with a recount. Long names weigh more, so there only sums compare. */
+export function checkTenantCounts(cluster: SimCluster): void {
+  for (const node of cluster.nodes)
+    for (const { group, raft, storage } of replicas(node)) {
+      if (storage === undefined || raft.stopped !== undefined) continue;
+      const { schema } = storage;
+      const kept = new Map(schema.seriesByTenant());
+      const found = new Map<string, number>();
+      for (const device of schema.devicePaths())
+        found.set(tenantOf(device), (found.get(tenantOf(device)) ?? 0) + schema.ofDevice(device).length);
+      const extra = Array.from(found, ([tenant, series]) => (kept.get(tenant) ?? 0) - series);
+      const extraSum = extra.reduce((sum, series) => sum + series, 0);
+      const roundingError = schema.nameWeight === 0 ? 0 : found.size / 2;
+      const isRight = extra.every((series) => series >= 0) && Math.abs(extraSum - schema.nameWeight) <= roundingError;
+      if (kept.size !== found.size || !isRight)
+        throw new Violation(
+          "the series of each tenant are counted exactly",
+          `${groupName(group)} on ${node.name} counts ${JSON.stringify([...kept])}, but has ${JSON.stringify([...found])}`,
+        );
+    }
 }
 
 /** Compares the complete meta state of all nodes, as a checkpoint would contain it. */

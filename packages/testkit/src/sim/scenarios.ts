@@ -210,6 +210,20 @@ export const SCENARIOS = [
     },
   },
   {
+    name: "secret",
+    description: "simulate the upgrade from 0.6.0 and rotations of the cluster secret",
+    load: async () => (await import("./secret/scenario.ts")).runSecret,
+    floors: {
+      "upgrade with a secret": 15,
+      "upgrade without a secret": 15,
+      rotation: 100,
+      "rotation during another": 30,
+      "crash between the steps": 60,
+      "join between the steps": 30,
+      "earlier secret refused": 500,
+    },
+  },
+  {
     name: "heal",
     description: "simulate dead nodes, maintenance, and nodes that come and go",
     load: async () => (await import("./heal/scenario.ts")).runHeal,

@@ -6,6 +6,9 @@ const META_PORT = 9003;
 const DATA_PORT = 40010;
 const CLIENT_PORT = 55560;
 
+/** The first secret of a simulated cluster. */
+export const SIM_SECRET = "the-secret-of-a-simulated-cluster";
+
 /** Where the data or the log of a node is kept while an empty disk takes its place. */
 export const DATA_ASIDE = "/data-aside";
 export const LOG_ASIDE = "/log-aside";
@@ -67,6 +70,7 @@ export function simConfig(
       cluster_rpc_port: String(CLIENT_PORT),
       seed_nodes: hosts.map((each) => `${each}:${META_PORT}:${DATA_PORT}:${CLIENT_PORT}`).join(","),
       data_dirs: "/data",
+      internal_secret: SIM_SECRET,
       ...flags,
     },
   });

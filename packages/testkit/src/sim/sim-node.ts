@@ -12,6 +12,7 @@ const PLAIN: Passwords = {
   isOutdated: () => false,
   verify: async (password, credential) => password === credential,
   markOf: (...texts) => JSON.stringify(texts),
+  hashOfToken: (token) => [...token].reverse().join(""),
 };
 
 /** The key with which programs on a node's machine authenticate to it. */
@@ -48,6 +49,10 @@ export class SimNode {
   startsPreviousRelease = false;
   /** Replaces `cluster_rpc_ip` from the next start on. */
   advertisedHost: string | undefined;
+  /** Changes of the configuration from the next start on. */
+  configChanges: Partial<Config> = {};
+  /** Says which hosts the node treats as its own machine. By default all, so that scenarios need no passwords. */
+  isOwnMachine: (host: string) => boolean = () => true;
   /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
   join: NodeOptions["join"];
   /** True after damage that its first disk does not record: another disk was lost, or a read returned wrong bytes. */
@@ -127,6 +132,7 @@ export class SimNode {
       passwords: PLAIN,
       compression: simCompression,
       issueOwnerKey: () => OWNER_KEY,
+      isOwnMachine: (host: string) => this.isOwnMachine(host),
       audit: () => undefined,
       generationIntervalMs: this.generationIntervalMs,
       blockRows: this.blockRows,
@@ -144,7 +150,7 @@ export class SimNode {
   #configToStart(): Config {
     const running = this.join === undefined ? [] : this.runningNodes();
     const { advertisedHost } = this;
-    const config = advertisedHost === undefined ? this.config : { ...this.config, clusterRpcIp: advertisedHost };
+    const config = { ...this.config, ...this.configChanges, clusterRpcIp: advertisedHost ?? this.config.clusterRpcIp };
     if (running.length === 0) return config;
     return { ...config, seedNodes: running.map(seedAddress) };
   }

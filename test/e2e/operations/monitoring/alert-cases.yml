@@ -250,6 +250,23 @@ tests:
           - { labels: '{alertname="RingtideSeriesNearLimit", instance="a"}', value: 1 }
           - { labels: '{alertname="RingtideSeriesLimit", instance="b"}', value: 1 }
 
+  - name: a tenant without disk space raises an alert
+    interval: 1m
+    input_series:
+      - {
+          series: 'ringtide_tenant_rejected{job="ringtide", instance="a", tenant="root.a", limit="disk"}',
+          values: "1x20",
+        }
+      - {
+          series: 'ringtide_tenant_rejected{job="ringtide", instance="b", tenant="root.a", limit="series"}',
+          values: "1x20",
+        }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="RingtideTenantOutOfSpace", instance="a"}', value: 1 }
+
   - name: a certificate raises an alert until it is renewed, even if its expiry ends the scrapes
     interval: 1m
     input_series:

@@ -57,7 +57,7 @@ export function promtool(args: readonly string[], input = ""): string {
 
 /** The sections of the manual's list of metrics, each with a pattern for the names after `ringtide_`. */
 const SUBJECTS: Readonly<Record<string, RegExp>> = {
-  Node: /^(?:process|build|clocks?|main_loop|memory|ready|series|task)(?:_|$)/,
+  Node: /^(?:process|build|clocks?|main_loop|memory|ready|series|task|tenant)(?:_|$)/,
   "Requests and connections":
     /^(?:certificate|client|connections|failed|insert|net|peer|protocol|read_|scan|sessions|shed|statement)/,
   Replication: /^(?:group|link|member|node|older|replica|site|snapshots|states|tolerable|under)/,

@@ -23,7 +23,6 @@ export const PROTOCOL_SETTINGS: Readonly<Record<string, string>> = {
   http_port: String(HTTP_PORT),
   rpc_port: String(IOTDB_PORT),
   mqtt_port: String(MQTT_PORT),
-  http_needs_password: "false",
 };
 
 interface Row {

@@ -5,6 +5,7 @@ import { SlowSyncs } from "../busy-machine.ts";
 import { Cluster } from "../cluster.ts";
 import { valueAt } from "../load.ts";
 import { Namespaces } from "../namespaces.ts";
+import { ACROSS_MACHINES } from "../settings.ts";
 import { endpointsOf, PROTOCOL_SETTINGS, rowKey, STORAGE_GROUP } from "./endpoints.ts";
 import type { System } from "./system.ts";
 
@@ -15,7 +16,7 @@ export async function startRingtide(
   python: readonly string[],
 ): Promise<System> {
   const network = new Namespaces();
-  const settings = { default_replica_num: "3", ...overrides, ...PROTOCOL_SETTINGS };
+  const settings = { default_replica_num: "3", ...ACROSS_MACHINES, ...overrides, ...PROTOCOL_SETTINGS };
   const cluster = await Cluster.create({ program: "server", nodes, network, settings });
   const disks = cluster.nodes.map((node) => {
     const disk = new SlowSyncs(node.spec.directory);

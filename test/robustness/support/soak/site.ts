@@ -39,7 +39,7 @@ const SETTINGS: Settings = {
   ...SMALL_FILES,
   ...SHORT_LOGS,
   tls: "required",
-  internal_secret: "the-secret-of-the-nodes",
+  internal_secret: "the-secret-that-the-nodes-of-the-soak-share",
   max_number_of_persist_raft_log_files: "2",
   compaction_files: "4",
   expiry_interval_ms: "15000",

@@ -70,7 +70,7 @@ async function insert(host: EndpointHost, principal: Principal, sent: readonly S
     meanings: meanings.length === 0 ? undefined : meanings.map((name) => (isLogicalType(name) ? name : undefined)),
   }));
   const bytes = sent.reduce((sum, { block }) => sum + block.length, 0);
-  const { affected, expired } = await sessions.writeGate.run({ protocol: "client" }, bytes, () =>
+  const { affected, expired } = await sessions.writeGate.run({ user: principal.name, protocol: "client" }, bytes, () =>
     sessions.shared.write(principal, { bytes }, ({ session, nextRequest }) =>
       sessions.insertNumbered(session, nextRequest(), { kind: "blocks", blocks }),
     ),

@@ -1,12 +1,13 @@
 /* The calls of the console's import page. A user can reach only their own uploads. */
 
-import { createReadStream } from "node:fs";
 import { RingtideError } from "@ringtide/common";
 import type { UserRoute } from "@ringtide/http";
-import type { Caller, Principal } from "@ringtide/session";
+import type { ImportBeginning } from "@ringtide/proto";
+import type { Caller, Principal, ServingNode } from "@ringtide/session";
 import * as v from "valibot";
 import type { Readiness } from "../../readiness.ts";
 import { type ConsoleCall, type ConsoleRequest, callRoute, errorResponse, jsonResponse } from "../call.ts";
+import { findUpload, type HeldUpload, missingUpload, rejectedRows, serveUploads, type UploadAction } from "./holder.ts";
 import type { Upload } from "./upload.ts";
 import type { Uploads } from "./uploads.ts";
 
@@ -24,8 +25,8 @@ export function importRoutes(uploads: Uploads, readiness: Readiness): readonly U
     {
       path: "/console/import/upload",
       methods: ["POST"],
-      async handle(request, { principal }) {
-        const upload = uploadOf(uploads, principal, request.query.get("id"));
+      async handle(request, { node, principal }) {
+        const upload = await uploadHere(uploads, node, principal, String(request.query.get("id")));
         await upload.receive(principal, request.binaryChunks());
         return jsonResponse(upload.state);
       },
@@ -34,10 +35,11 @@ export function importRoutes(uploads: Uploads, readiness: Readiness): readonly U
     {
       path: "/console/import/rejected",
       methods: ["GET"],
-      handle(request, { principal }) {
-        const { state, rejectsPath } = uploadOf(uploads, principal, request.query.get("id"));
-        if (!state.written?.rejected) throw new RingtideError("REQUEST_INVALID", "no row was rejected");
-        return { status: 200, headers: { "content-type": "text/csv; charset=utf-8" }, body: bytesOf(rejectsPath) };
+      async handle(request, { node, principal }) {
+        const id = String(request.query.get("id"));
+        const upload = (await findUpload(uploads, node.cluster, principal, id)) ?? missingUpload();
+        if (!upload.state.written?.rejected) throw new RingtideError("REQUEST_INVALID", "no row was rejected");
+        return { status: 200, headers: { "content-type": "text/csv; charset=utf-8" }, body: rejectedRows(upload) };
       },
       errorResponse,
     },
@@ -45,14 +47,15 @@ export function importRoutes(uploads: Uploads, readiness: Readiness): readonly U
 }
 
 function importCalls(uploads: Uploads): readonly ConsoleCall[] {
-  const change = (name: string, act: (upload: Upload, request: ConsoleRequest) => unknown): ConsoleCall => ({
+  const find = ({ serving, principal, body }: ConsoleRequest): Promise<HeldUpload | undefined> =>
+    findUpload(uploads, serving.cluster, principal, String(body["id"]));
+  const change = (name: string, actionOf: (request: ConsoleRequest) => UploadAction): ConsoleCall => ({
     name: `import/${name}`,
     method: "POST",
     needs: [],
     async answer(request) {
-      const upload = uploadOf(uploads, request.principal, request.body["id"]);
-      await act(upload, request);
-      return upload.state;
+      const upload = await find(request);
+      return (await upload?.act(actionOf(request)))?.state ?? missingUpload();
     },
   });
   return [
@@ -60,55 +63,62 @@ function importCalls(uploads: Uploads): readonly ConsoleCall[] {
       name: "import/begin",
       method: "POST",
       needs: [],
-      answer: async (request) => (await begin(uploads, request)).state,
+      answer: async ({ serving, principal, body }) =>
+        (await begin(uploads, serving, principal, parsed(BEGINNING, body))).state,
     },
     {
       name: "import/state",
       method: "GET",
       needs: [],
       // An upload that has expired is no error. Its state is empty.
-      answer: ({ principal, body }) => uploads.find(principal.name, String(body["id"]))?.state,
+      answer: async (request) => (await find(request))?.state,
     },
-    change("preview", async (upload, { principal, body }) => {
-      const flags = parsed(FLAGS, body["flags"]);
-      if (upload.state.step === "preview") await upload.stop();
-      upload.preview(principal, flags);
-    }),
-    change("run", (upload, { principal }) => upload.import(principal)),
-    change("stop", (upload) => upload.stop()),
+    change("preview", ({ body }) => ({ kind: "preview", flags: parsed(FLAGS, body["flags"]) })),
+    change("run", () => ({ kind: "run" })),
+    change("stop", () => ({ kind: "stop" })),
     {
       name: "import/remove",
       method: "POST",
       needs: [],
-      async answer({ principal, body }) {
-        const upload = uploads.find(principal.name, String(body["id"]));
-        if (upload !== undefined) await uploads.remove(upload);
+      async answer(request) {
+        const upload = await find(request);
+        await upload?.act({ kind: "remove" });
       },
     },
   ];
 }
 
-function uploadOf(uploads: Uploads, { name }: Principal, id: unknown): Upload {
-  const upload = uploads.find(name, String(id));
-  if (upload !== undefined) return upload;
-  throw new RingtideError("REQUEST_INVALID", "the node no longer has this file: choose it again");
+type Node = Pick<ServingNode, "cluster" | "sessions">;
+
+/** The file stays on the node that receives it, so that node takes over an upload that began on another one. */
+async function uploadHere(uploads: Uploads, node: Node, principal: Principal, id: string): Promise<Upload> {
+  const held = (await findUpload(uploads, node.cluster, principal, id)) ?? missingUpload();
+  if (held.isLocal) return uploads.find(principal.name, id) ?? missingUpload();
+  const { name, sizeBytes, defaults, step, isRunning, error } = held.state;
+  if (step !== "upload" || isRunning || error !== undefined)
+    throw new RingtideError("REQUEST_INVALID", "the file was already sent");
+  const upload = await begin(uploads, node, principal, { name, sizeBytes, zone: defaults.zone }, id);
+  await held.act({ kind: "remove" });
+  return upload;
 }
 
 /** Only a user who may insert somewhere can use the node's disk. Each insert checks its own series later. */
-async function begin(uploads: Uploads, { serving, principal, body }: ConsoleRequest): Promise<Upload> {
+async function begin(
+  uploads: Uploads,
+  { cluster, sessions }: Node,
+  principal: Principal,
+  file: ImportBeginning,
+  id?: string,
+): Promise<Upload> {
   const privilege = "INSERT_TIMESERIES";
-  const [allowed = "root"] = serving.cluster.metaState.access.allowedPaths(principal.name, privilege, "root");
-  await serving.sessions.require(principal, [{ privilege, path: allowed }], "an upload");
-  return await uploads.begin(principal.name, parsed(BEGINNING, body), allowed === "root" ? "root.imports" : allowed);
+  const [allowed = "root"] = cluster.metaState.access.allowedPaths(principal.name, privilege, "root");
+  await sessions.require(principal, [{ privilege, path: allowed }], "an upload");
+  serveUploads(uploads, cluster);
+  return await uploads.begin(principal.name, file, allowed === "root" ? "root.imports" : allowed, id);
 }
 
 function parsed<T>(schema: v.GenericSchema<unknown, T>, value: unknown): T {
   const result = v.safeParse(schema, value);
   if (result.success) return result.output;
   throw new RingtideError("REQUEST_INVALID", `invalid request: ${v.summarize(result.issues)}`);
-}
-
-/** Opens the file only when the response is sent. */
-async function* bytesOf(path: string): AsyncGenerator<Uint8Array> {
-  for await (const chunk of createReadStream(path)) yield chunk as Buffer;
 }

@@ -47,7 +47,12 @@ export class Uploads {
   }
 
   /** Reserves room for a file. By default, it goes to a device below `parent` that is named after it. */
-  async begin(user: string, { name, sizeBytes, zone }: ImportBeginning, parent: string): Promise<Upload> {
+  async begin(
+    user: string,
+    { name, sizeBytes, zone }: ImportBeginning,
+    parent: string,
+    id: string = this.#newId(),
+  ): Promise<Upload> {
     if (sizeBytes > MAX_FILE_BYTES)
       throw new RingtideError(
         "TABLET_TOO_LARGE",
@@ -68,7 +73,7 @@ export class Uploads {
         "DISK_FULL",
         "this file would leave the node less free space than disk_low_water_bytes: import it with import-csv.sh",
       );
-    const id = Buffer.from(this.#host.random.bytes(ID_BYTES)).toString("hex");
+    if (this.#uploads.has(id)) throw new RingtideError("REQUEST_INVALID", "the file was already sent");
     const upload = new Upload(
       {
         host: this.#host,
@@ -81,6 +86,10 @@ export class Uploads {
     this.#uploads.set(id, upload);
     this.#sweepLater();
     return upload;
+  }
+
+  #newId(): string {
+    return Buffer.from(this.#host.random.bytes(ID_BYTES)).toString("hex");
   }
 
   /** Returns undefined also for the upload of another user. */

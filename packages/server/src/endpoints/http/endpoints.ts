@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { ENDPOINTS } from "@ringtide/common";
 import { BodyBudget, HttpServer, isFromConsole, type Route } from "@ringtide/http";
 import type { Caller, Endpoint, EndpointHost } from "@ringtide/session";
+import { originOf } from "../../client-origin.ts";
 import { consoleUrl } from "../../console/files.ts";
 import { Uploads } from "../../console/import/uploads.ts";
 import { ConsoleLogins } from "../../console/login.ts";
@@ -41,22 +42,27 @@ export function httpEndpoints(
         routes: () => routes(host, browsers, uploads),
         logIn: (request, hasDeadline) =>
           endpoint === "http" && isFromConsole(request) ? browsers.logIn(request) : logIns.logIn(request, hasDeadline),
+        userOf: ({ principal }) => principal.name,
         limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
         access: {
           origins: config.httpOrigins,
-          needsPassword: config.httpNeedsPassword,
+          admitWithoutPassword: (request) => host.serving().sessions.otherMachines.admit(originOf(request, endpoint)),
           nodeNames: [hostname(), config.clusterRpcIp, config.bindAddress, ...config.seedNodes.map(({ host }) => host)],
         },
       });
       if (server !== undefined) logger.info(`serving HTTP on ${ENDPOINTS[endpoint].port}`, { ...server.address });
       if (server !== undefined && endpoint === "http") {
+        await browsers.open();
         await uploads.open();
         logger.info("serving the web console", { url: consoleUrl(server.address, config) });
       }
       return {
         port: server?.address.port,
         drain: async (graceMs) => void (await Promise.all([server?.drain(graceMs), uploads.close()])),
-        close: async (graceMs) => server?.close(graceMs),
+        close: async (graceMs) => {
+          browsers.close();
+          await server?.close(graceMs);
+        },
       };
     },
   });

@@ -1,6 +1,7 @@
-import { type EndpointName, hasCode, RingtideError } from "@ringtide/common";
+import { type EndpointName, hasCode, hostOfPeer, RingtideError } from "@ringtide/common";
 import { credentialsOf, type HttpRequest, type LoggedIn } from "@ringtide/http";
 import type { Caller, EndpointHost, Principal } from "@ringtide/session";
+import { originOf } from "../../client-origin.ts";
 
 /** Every request logs in, so a user's logins from one host are audited only once in this period. */
 const AUDIT_PERIOD_MS = 3_600_000;
@@ -28,8 +29,7 @@ export class HttpLogIns {
       const principal = await node.sessions.logIn({
         user,
         password,
-        from: request.from,
-        endpoint: this.#endpoint,
+        ...originOf(request, this.#endpoint),
         hasDeadline,
       });
       const hasPassword = principal.credential !== undefined;
@@ -39,18 +39,18 @@ export class HttpLogIns {
       if (!isUnreadable || !hasCode(error, "UNAUTHENTICATED")) throw error;
       throw new RingtideError(
         "UNAUTHENTICATED",
-        "the Authorization header names no user: use basic authentication, or USER:PASSWORD as the token",
+        "the Authorization header names no user: send a token from CREATE TOKEN, use basic authentication, or USER:PASSWORD as the token",
       );
     }
   }
 
-  #isDueForAudit({ name, from }: Principal): boolean {
+  #isDueForAudit({ name, token, from }: Principal): boolean {
     const nowMs = this.#host.clock.monotonicMs();
     if (nowMs >= this.#periodEndMs || this.#audited.size >= MAX_AUDITED) {
       this.#audited.clear();
       this.#periodEndMs = nowMs + AUDIT_PERIOD_MS;
     }
-    const key = `${from.slice(0, from.lastIndexOf(":"))} ${name}`;
+    const key = `${hostOfPeer(from)} ${token?.hash ?? ""} ${name}`;
     if (this.#audited.has(key)) return false;
     this.#audited.add(key);
     return true;

@@ -3,6 +3,7 @@ import { influxqlRoutes, withWriteErrorFormats } from "@ringtide/influxql";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, EndpointHost } from "@ringtide/session";
+import { originOf } from "../../client-origin.ts";
 import { LiveRoute } from "../../live/live-route.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
@@ -52,7 +53,7 @@ function pageRoute(path: string, page: Pages[string]): PublicRoute {
     async handle(request) {
       const { status, type, text } = await page({
         authorization: request.header("authorization"),
-        from: request.from,
+        origin: originOf(request, "http"),
         checksWrites: checksWrites(request),
       });
       return { status, headers: { "content-type": type }, body: text };

@@ -53,8 +53,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "alerts-share-run-slots",
     file: "packages/session/src/continuous/runner.ts",
-    pattern: "this.#runs[assignment.kind] >= MAX_RUNS",
-    replacement: 'this.#runs.alert + this.#runs["continuous query"] >= MAX_RUNS',
+    pattern: "return runs.total < MAX_RUNS + (runs.of(query.order.user) === 0 ? 1 : 0);",
+    replacement: 'return this.#runs.alert.total + this.#runs["continuous query"].total < MAX_RUNS;',
     what: "long continuous queries delay alert rules",
   },
   {

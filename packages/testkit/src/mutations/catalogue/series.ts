@@ -39,8 +39,9 @@ const ALL: readonly Mutation[] = [
     const storage = parts.storage();
     const apply = storage.apply.bind(storage);
     storage.apply = (index, payload) => {
-      if (parts.series.firstFull([]) === undefined || !addsRows(payload)) return apply(index, payload);
-      const search = newSeriesOf(payload, storage);
+      const fullNodes = parts.series.fullNodes([]);
+      if (fullNodes.length === 0 || !addsRows(payload)) return apply(index, payload);
+      const search = newSeriesOf(payload, storage, new SeriesLimits(fullNodes, false));
       let step = search.next();
       while (step.done !== true) step = search.next();
       if (step.value.length === 0) return apply(index, payload);
@@ -49,6 +50,13 @@ const ALL: readonly Mutation[] = [
     };
 `,
     what: "a replica on a full node does not apply committed entries that create series",
+  },
+  {
+    name: "tenant-count-keeps-removed-series",
+    file: `${ENGINE}/schema/schema.ts`,
+    pattern: "    this.#tenants.count(device, sign);\n",
+    replacement: "    if (sign === 1) this.#tenants.count(device, sign);\n",
+    what: "a tenant's count of series does not fall when they are removed",
   },
 ];
 

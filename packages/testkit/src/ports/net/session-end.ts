@@ -21,11 +21,14 @@ export class SessionEnd {
   readonly remote: string;
   /** The view of the other side. Undefined until the other side has accepted. */
   peer: SessionEnd | undefined;
+  /** True once the other side has said that it takes no new calls on this connection. */
+  isDismissed = false;
   readonly #network: Medium;
   readonly #carried = new Set<Carried>();
   #heardMs: number;
   #keepalive: SimEvent;
   #isBroken = false;
+  #onIdle: (() => void) | undefined;
   #onBroken: (() => void)[] = [];
 
   constructor(network: Medium, owner: Owner, out: Pipe, remote: string) {
@@ -65,6 +68,14 @@ export class SessionEnd {
 
   done(carried: Carried): void {
     this.#carried.delete(carried);
+    if (this.#carried.size === 0) this.#onIdle?.();
+  }
+
+  /** Ends the connection after its last running call. */
+  retire(): void {
+    // The call that has just ended may still have to send its last message.
+    this.#onIdle = () => this.owner.after(0, "retired", () => this.break("it was replaced"));
+    if (this.#carried.size === 0) this.#onIdle();
   }
 
   #ping(): void {

@@ -3,6 +3,8 @@ import {
   type Clock,
   type Connection,
   type ConnectOptions,
+  keepsConnection,
+  keyError,
   type MessageStream,
   RingtideError,
 } from "@ringtide/common";
@@ -11,7 +13,7 @@ import type { Network } from "./network.ts";
 import { Pipe } from "./pipe.ts";
 import { messagesOf } from "./pulled-messages.ts";
 import { SessionEnd } from "./session-end.ts";
-import type { SimListener } from "./sim-listener.ts";
+import { GOODBYE_MS, type SimListener } from "./sim-listener.ts";
 import { CALLER_GONE, StreamEnd } from "./stream-end.ts";
 import { type CallOptions, reasonOf, timedOut, UnaryCall } from "./unary-call.ts";
 
@@ -36,6 +38,7 @@ interface OpenSession {
   readonly listener: SimListener;
   /** The address of this side, as the other side sees it. */
   readonly remote: string;
+  readonly keyId: string | undefined;
 }
 
 /** A connection to one peer. It connects at the first call, and again after a loss. */
@@ -44,6 +47,8 @@ export class SimConnection implements Connection {
   readonly #address: Address;
   readonly #options: ConnectOptions;
   #session: OpenSession | undefined;
+  /** Replaced connections whose last calls still run. */
+  readonly #retired = new Set<SessionEnd>();
   #connecting: Set<Waiter> | undefined;
   #isClosed = false;
 
@@ -69,6 +74,7 @@ export class SimConnection implements Connection {
    * Calls one of the waiter's functions, immediately if already connected. Returns a function that removes the waiter.
    */
   #whenOpen(waiter: Waiter): () => void {
+    if (this.#session !== undefined && this.#isOutdated(this.#session)) this.#retire(this.#session);
     if (this.#session !== undefined) {
       waiter.opened(this.#session);
       return () => undefined;
@@ -78,11 +84,22 @@ export class SimConnection implements Connection {
     return () => waiting.delete(waiter);
   }
 
+  #isOutdated({ near, keyId }: OpenSession): boolean {
+    return near.isDismissed || keyId !== this.#options.keys?.calling?.id;
+  }
+
+  #retire({ near }: OpenSession): void {
+    this.#session = undefined;
+    this.#retired.add(near);
+    near.retire();
+  }
+
   /** Makes one attempt to connect. All waiters share its outcome. */
   #dial(): Set<Waiter> {
     const { network, owner, clock, host } = this.#local;
     const { port } = this.#address;
     const to = network.resolve(this.#address.host, host);
+    const key = this.#options.keys?.calling;
     const waiting = new Set<Waiter>();
     this.#connecting = waiting;
     let isOver = false;
@@ -117,28 +134,44 @@ export class SimConnection implements Connection {
         return;
       }
       listener.owner.after(0, "accept", () => {
+        const keyProblem = key && listener.keyProblem(key, host);
+        if (keyProblem !== undefined) {
+          const error = keyError(this.#peer, keyProblem);
+          back.send(0, owner, "refused", () => settle((waiter) => waiter.failed(error)));
+          return;
+        }
         const far = new SessionEnd(network, listener.owner, back, remote);
         back.send(0, owner, "accepted", () => {
           const near = new SessionEnd(network, owner, there, this.#peer);
           near.peer = far;
           far.peer = near;
           if (isOver || this.#isClosed) near.break("nobody waits for it any more");
-          else settle((waiter) => waiter.opened(this.#opened({ near, listener, remote })));
+          else {
+            this.#opened({ near, listener, remote, keyId: key?.id });
+            // If the key has changed meanwhile, the waiters get another connection.
+            settle((waiter) => this.#whenOpen(waiter));
+          }
         });
-        listener.accept(far);
+        listener.accept(far, key?.id);
       });
     });
     return waiting;
   }
 
-  #opened(session: OpenSession): OpenSession {
-    if (this.#session === session) return session;
+  #opened(session: OpenSession): void {
+    const { near, keyId } = session;
+    const { keys } = this.#options;
     this.#session = session;
-    this.#local.opened(session.near);
-    session.near.whenBroken(() => {
+    this.#local.opened(near);
+    const stopFollowingKeys = keys?.onChange(() => {
+      if (!keepsConnection(keys, keyId))
+        near.owner.after(GOODBYE_MS, "goodbye", () => near.break("its key is retired"));
+    });
+    near.whenBroken(() => {
+      stopFollowingKeys?.();
+      this.#retired.delete(near);
       if (this.#session === session) this.#session = undefined;
     });
-    return session;
   }
 
   unary(method: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
@@ -154,7 +187,7 @@ export class SimConnection implements Connection {
     });
   }
 
-  #send({ near, listener, remote }: OpenSession, method: string, request: Uint8Array, call: UnaryCall): void {
+  #send({ near, listener, remote, keyId }: OpenSession, method: string, request: Uint8Array, call: UnaryCall): void {
     const { metadata, maxMessageBytes } = this.#options;
     near.carry(call);
     call.onEnd(() => near.done(call));
@@ -167,7 +200,7 @@ export class SimConnection implements Connection {
       reject: (error: RingtideError) => call.broken(error),
     };
     near.send(request.length, "call", (far) => {
-      void listener.unary(far, method, request, { remote, metadata }, reply);
+      void listener.unary(far, method, request, { remote, keyId, metadata }, reply);
     });
   }
 
@@ -188,8 +221,8 @@ export class SimConnection implements Connection {
 
   duplex(method: string): MessageStream {
     const { metadata } = this.#options;
-    return this.#stream(method, ({ near, listener, remote }, stream) =>
-      near.send(0, "call", (far) => listener.duplex(far, method, stream, { remote, metadata })),
+    return this.#stream(method, ({ near, listener, remote, keyId }, stream) =>
+      near.send(0, "call", (far) => listener.duplex(far, method, stream, { remote, keyId, metadata })),
     );
   }
 
@@ -197,9 +230,9 @@ export class SimConnection implements Connection {
     options.signal?.throwIfAborted();
     const { metadata } = this.#options;
     const bytes = new Uint8Array(request);
-    const stream = this.#stream(method, ({ near, listener, remote }, calling) =>
+    const stream = this.#stream(method, ({ near, listener, remote, keyId }, calling) =>
       near.send(bytes.length, "call", (far) => {
-        void listener.serverStream(far, method, bytes, calling, { remote, metadata });
+        void listener.serverStream(far, method, bytes, calling, { remote, keyId, metadata });
       }),
     );
     const timer = this.#local.clock.setTimer(options.timeoutMs, () => stream.close(timedOut(this.#peer)));
@@ -220,5 +253,6 @@ export class SimConnection implements Connection {
     this.#connecting = undefined;
     for (const waiter of waiting ?? []) waiter.failed(this.#closedError());
     this.#session?.near.break("closed on this side");
+    for (const near of this.#retired) near.break("closed on this side");
   }
 }

@@ -1,12 +1,17 @@
 import {
   type Address,
+  acceptedKey,
   type Caller,
   type Clock,
   hasCode,
+  type KeyProblem,
   type Listener,
   type ListenOptions,
+  type PeerKey,
   RingtideError,
+  servesConnection,
   sleep,
+  unprovenCaller,
 } from "@ringtide/common";
 import type { Owner } from "../owner.ts";
 import { crossing } from "./crossing.ts";
@@ -15,7 +20,7 @@ import type { SessionEnd } from "./session-end.ts";
 import { StreamEnd } from "./stream-end.ts";
 
 /** As in the real transport: how long a connection may stay open after it was told to close. */
-const GOODBYE_MS = 1000;
+export const GOODBYE_MS = 1000;
 /** How often a closing listener checks whether calls are still running. */
 const CLOSE_POLL_MS = 5;
 
@@ -39,6 +44,9 @@ export class SimListener implements Listener {
   #unaryCalls = 0;
   readonly #serverStreams = new Set<StreamEnd>();
   readonly #duplexStreams = new Set<StreamEnd>();
+  /** The pre-shared key that the caller of a connection has proved. */
+  readonly #keyIds = new WeakMap<SessionEnd, string>();
+  readonly #stopFollowingKeys: (() => void) | undefined;
   #isClosing = false;
 
   constructor(
@@ -56,14 +64,39 @@ export class SimListener implements Listener {
     this.#host = bound.host;
     this.#options = options;
     this.#opened = opened;
+    this.#stopFollowingKeys = options.keys?.onChange(() => {
+      for (const session of this.#sessions) if (!this.#serves(session)) this.#dismiss(session);
+    });
   }
 
   get service(): string {
     return this.#options.service;
   }
 
+  /** Returns why a handshake with this key fails, if it does. */
+  keyProblem(key: PeerKey, from: string): KeyProblem | undefined {
+    const { keys } = this.#options;
+    if (keys === undefined) return "unsupported";
+    const own = acceptedKey(keys, key.id, from === this.#host);
+    return own !== undefined && Buffer.compare(own.bytes, key.bytes) === 0 ? undefined : "refused";
+  }
+
+  #serves(session: SessionEnd): boolean {
+    const { keys } = this.#options;
+    return keys === undefined || servesConnection(keys, this.#keyIds.get(session), session.out.to === this.#host);
+  }
+
+  /** The caller opens another connection for new calls. Running calls have a moment to end. */
+  #dismiss(session: SessionEnd): void {
+    session.send(0, "goaway", (there) => {
+      there.isDismissed = true;
+    });
+    this.owner.after(GOODBYE_MS, "goodbye", () => session.break("its key is not accepted"));
+  }
+
   /** Accepts a connection. Above the limit, calls on the connection are refused. */
-  accept(session: SessionEnd): void {
+  accept(session: SessionEnd, keyId: string | undefined): void {
+    if (keyId !== undefined) this.#keyIds.set(session, keyId);
     const set = this.#sessions.size < this.#options.maxConnections ? this.#sessions : this.#refused;
     set.add(session);
     this.#opened(session);
@@ -73,6 +106,10 @@ export class SimListener implements Listener {
   #admit(session: SessionEnd, caller: Caller): void {
     const name = `${this.address.host}:${this.address.port}`;
     if (this.#isClosing) throw this.#stopping();
+    if (!this.#serves(session)) {
+      this.#dismiss(session);
+      throw unprovenCaller(name, caller.keyId);
+    }
     if (this.#refused.has(session)) {
       this.owner.after(0, "goodbye", () => session.break("too many connections"));
       throw new RingtideError("TOO_MANY_CONNECTIONS", `${name} has its ${this.#options.maxConnections} connections`);
@@ -190,6 +227,7 @@ export class SimListener implements Listener {
 
   /** Frees the port for other listeners. */
   unbind(): void {
+    this.#stopFollowingKeys?.();
     const { listeners } = this.#network.host(this.#host);
     if (listeners.get(this.address.port) === this) listeners.delete(this.address.port);
   }

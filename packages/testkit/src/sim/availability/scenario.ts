@@ -56,7 +56,7 @@ class AvailabilityRun {
       world,
       nodes,
       changes: {},
-      flags: { default_replica_num: String(random.chance(0.2) ? 1 : replicas), internal_secret: "simulated" },
+      flags: { default_replica_num: String(random.chance(0.2) ? 1 : replicas) },
       location: (position) => `site${random.below(sites)}/rack${position}`,
     });
     this.#random = random;

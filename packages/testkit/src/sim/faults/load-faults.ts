@@ -36,7 +36,11 @@ export const burstOfSenders: StartFault = (scene) => {
   const send = async (): Promise<void> => {
     if (timeout.signal.aborted) return;
     try {
-      await sessions.writeGate.run({ protocol, abandoned: () => timeout.signal }, BODY_BYTES, write);
+      await sessions.writeGate.run(
+        { user: principal.name, protocol, abandoned: () => timeout.signal },
+        BODY_BYTES,
+        write,
+      );
     } catch (error) {
       if (!(error instanceof RingtideError)) throw error;
       if (error.details["isShed"] === true) scene.count("write rejected by admission control");

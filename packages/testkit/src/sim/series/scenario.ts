@@ -5,7 +5,7 @@ import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { Troubles } from "../faults/troubles.ts";
 import { type PlainFaultsOptions, RECOVERY_LIMIT_MS, settle, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
-import { requireEqualReplicas } from "../quiet-point.ts";
+import { checkTenantCounts, requireEqualReplicas } from "../quiet-point.ts";
 import type { SeedContext } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
@@ -15,6 +15,7 @@ import { TwoClusters } from "../sync/two-clusters.ts";
 import { ChurningClient, DEVICE_COUNT } from "./churning-client.ts";
 
 const FAULTS_MS = 60_000;
+const RECOUNT_MS = 1000;
 /** Sync clients wait up to a minute between attempts, and a device stays until the target has its rows. */
 const EXPIRED_LIMIT_MS = 180_000;
 /** Long enough for sync clients to send the deletions, if expiry had recorded any. */
@@ -70,7 +71,10 @@ async function story(clusters: TwoClusters, random: SeededRandom, options: Plain
   work.catch(() => undefined); // its errors are handled below
   const faults = new SyncFaults(clusters, random.fork(), options);
   faults.start();
-  await source.run(FAULTS_MS);
+  for (let ms = 0; ms < FAULTS_MS; ms += RECOUNT_MS) {
+    await source.run(RECOUNT_MS);
+    for (const cluster of [source, targetCluster]) checkTenantCounts(cluster);
+  }
   faults.stop();
   stop.abort();
   for (const cluster of [source, targetCluster]) await settle(cluster);
