@@ -22,9 +22,10 @@ COPY --from=build /opt/ringtide /opt/ringtide
 ENV PATH=/opt/ringtide/bin:$PATH
 # A node looks for conf/ and data/ in its working directory. It listens on all addresses, for other containers and the
 # health check. Stopping takes at most twice shutdown_grace_ms plus 5 s, which must fit into Docker's 10 s.
+# A volume that is mounted at secret/, as in docker-compose.yml, gets its owner from that directory.
 WORKDIR /ringtide
 RUN useradd --uid 1000 --home-dir /ringtide --no-create-home ringtide \
-  && mkdir conf data \
+  && mkdir conf data secret \
   && touch conf/ringtide-cluster.properties \
   && printf '%s\n' bind_address=0.0.0.0 shutdown_grace_ms=2000 influx_port=8086 mqtt_port=1883 \
     >conf/ringtide-engine.properties \
