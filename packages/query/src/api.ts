@@ -77,8 +77,8 @@ export interface QueryOptions {
   readonly isStored?: boolean;
   /** Adds a column with the stored settings to SHOW TIMESERIES, for the statements that change tags. */
   readonly listsSettings?: boolean;
-  /** Defaults to `OWN_ANSWERS`. */
-  readonly answers?: AnswerStyle;
+  /** Defaults to `OWN_RULES`. */
+  readonly rules?: DialectRules;
   /** Whether to count the blocks read, and the rows and elapsed time of each step. */
   readonly traces?: boolean;
   readonly progress?: QueryProgress;
@@ -234,7 +234,7 @@ export type SeriesOrder = <Series extends NamedSeries>(series: readonly Series[]
 export type TagValues = readonly (string | null)[];
 
 /** The rules for results and statement semantics that differ between Ringtide and the releases of IoTDB. */
-export interface AnswerStyle {
+export interface DialectRules {
   /** A path matches only at its own depth: `*` is one level, even at the end, and a path excludes its subtree. */
   readonly fixesDepth: boolean;
   /** Partial wildcards such as `d*` match only in SELECT. */
@@ -313,8 +313,8 @@ export interface AnswerStyle {
   ) => ResultSet;
 }
 
-/** Ringtide's native answer style. */
-export const OWN_ANSWERS: AnswerStyle = {
+/** The rules of Ringtide's own dialect. */
+export const OWN_RULES: DialectRules = {
   fixesDepth: false,
   partialNamesInSelectOnly: false,
   selectsBelow: false,

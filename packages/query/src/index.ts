@@ -1,7 +1,7 @@
 export type { TimeRange } from "@ringtide/engine";
 export {
-  type AnswerStyle,
-  OWN_ANSWERS,
+  type DialectRules,
+  OWN_RULES,
   type QueryCluster,
   type QueryOptions,
   type QueryResult,

@@ -94,7 +94,7 @@ export interface SetsOperation {
   readonly tags: readonly string[];
   readonly windows: WindowSpec | undefined;
   /** Only this many first rows of each set are sent. */
-  readonly mostRows: number | undefined;
+  readonly maxRows: number | undefined;
   readonly reversesSets: boolean;
   readonly keepsEmptySets: boolean;
 }

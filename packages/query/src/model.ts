@@ -14,7 +14,7 @@ import type {
   SelectStatement,
 } from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
-import type { AnswerStyle, ResultSet } from "./api.ts";
+import type { DialectRules, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
 import type { HeldAggregation, RawMeters, TimelineSpec } from "./held-model.ts";
@@ -102,7 +102,7 @@ export interface PlannedItem {
 
 /** Describes what a SELECT reads, with paths joined to their FROM prefixes and time expressions resolved. */
 export interface Source {
-  readonly answers: AnswerStyle;
+  readonly rules: DialectRules;
   readonly items: readonly PlannedItem[];
   /** Full series patterns, without duplicates. */
   readonly patterns: readonly string[];

@@ -117,20 +117,20 @@ export function findSeries(source: Source, groups: readonly (readonly ResolvedSe
   const found: ResolvedSeries[][] = [...source.patterns, ...source.filterPatterns].map(() => []);
   for (const series of groups) for (const one of series) for (const pattern of one.patterns) found[pattern]?.push(one);
   for (const matches of found) matches.sort((a, b) => comparePaths(a.path, b.path));
-  const { order } = source.answers;
+  const { order } = source.rules;
   return order === undefined ? found : found.map((matches) => order(matches));
 }
 
 /**
  * Throws PATH_NOT_FOUND if an item or a filter operand has only exact paths and none of them exists. An unmatched
- * wildcard is not an error, and neither is an unmatched item if the answer style lacks `requiresSeries`. A condition on
+ * wildcard is not an error, and neither is an unmatched item if the dialect lacks `requiresSeries`. A condition on
  * tags may leave out any series.
  */
 export function checkFound(source: Source, found: MatchedSeries): void {
   if (hasAll(found) || source.keepsMissing === true || source.pathTags?.condition !== undefined) return;
   const texts = [...source.patterns, ...source.filterPatterns];
   const places = placesOf(texts);
-  for (const item of source.answers.requiresSeries ? source.items : []) {
+  for (const item of source.rules.requiresSeries ? source.items : []) {
     requireOne(
       item.patterns.map((at) => texts[at] ?? ""),
       places,

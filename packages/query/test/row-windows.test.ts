@@ -14,7 +14,7 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { OWN_ANSWERS } from "../src/api.ts";
+import { OWN_RULES } from "../src/api.ts";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
 import { needsCoordinator } from "../src/functions/aggregates.ts";
 import { aggregateRows } from "../src/operators/aggregate.ts";
@@ -116,7 +116,7 @@ it("forms the same windows as a row-by-row evaluation, in both time orders", asy
     const { batches } = aggregateRows(
       { columns, batches: batchesOf(rows, type, dice) },
       { kind: "aggregate", windows, decider: 0, items, descending: false },
-      { budget, pacer, source: { answers: OWN_ANSWERS } } as Parameters<typeof aggregateRows>[2],
+      { budget, pacer, source: { rules: OWN_RULES } } as Parameters<typeof aggregateRows>[2],
     );
     for await (const { rows: count, times, columns: made } of batches) {
       for (let row = 0; row < count; row++) {

@@ -214,14 +214,14 @@ type ResultForms = Pick<
   | "mixesDevices"
   | "takesSets"
   | "takesDevices"
-  | "answers"
+  | "rules"
   | "sql"
   | "isStored"
   | "integerSources"
 >;
 
 /** The options that follow from the node and the session. */
-type QuerySettings = Pick<QueryOptions, "precision" | "zone" | "answers" | "maxMemoryBytes" | "user" | "lastNames">;
+type QuerySettings = Pick<QueryOptions, "precision" | "zone" | "rules" | "maxMemoryBytes" | "user" | "lastNames">;
 
 interface BegunQuery {
   /**
@@ -400,7 +400,7 @@ export class Queries {
   #settingsFor({ zone, dialect, principal }: Session): QuerySettings {
     const { cluster, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
     const user = supports(cluster.metaState, "fragmentUsers") ? principal.name : undefined;
-    return { precision, zone, answers: dialect.answers, maxMemoryBytes, user, lastNames: this.#lastNames };
+    return { precision, zone, rules: dialect.rules, maxMemoryBytes, user, lastNames: this.#lastNames };
   }
 
   async #waitForSlot({ session, request }: AskedQuery, time: QueryTime, signal: AbortSignal): Promise<QueryPlace> {

@@ -63,10 +63,10 @@ const OTHER_TYPES: Readonly<Record<TypeChange, string>> = {
 export async function widenSeries(
   cluster: ClusterApi,
   { path, change: written }: Extract<Statement, { kind: "widenTimeseries" }>,
-  { answers }: Dialect,
+  { rules }: Dialect,
 ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
   // The change is irreversible, so a path without wildcards names one series in every dialect.
-  const pattern = answers.fixesDepth || new PathPattern(path).isExact ? `${path}!` : path;
+  const pattern = rules.fixesDepth || new PathPattern(path).isExact ? `${path}!` : path;
   let change: TypeChange = written ?? "integerToDouble";
   let report = await cluster.data.widen({ pattern, change });
   // Scripts for earlier releases rely on a pattern that matches integers leaving FLOAT series unchanged.

@@ -1,5 +1,5 @@
 /* Nobody reads the notes of an alert's or a continuous query's runs, so CREATE runs the query once for its hints. */
-import type { AnswerStyle } from "@ringtide/query";
+import type { DialectRules } from "@ringtide/query";
 import type { SelectStatement } from "@ringtide/sql";
 import type { WorkingQuery } from "./queries.ts";
 
@@ -12,9 +12,9 @@ export async function* hintsOnStoredQuery(
   query: WorkingQuery,
   select: SelectStatement,
   sql: string,
-  answers: AnswerStyle,
+  rules: DialectRules,
 ): AsyncGenerator<string> {
-  const result = await query.open(select, { sql, answers, isStored: true, mixesDevices: true });
+  const result = await query.open(select, { sql, rules, isStored: true, mixesDevices: true });
   yield* result.notes?.filter(isHint) ?? [];
   for await (const _ of result.batches) query.check();
   yield* result.finalNotes?.() ?? [];

@@ -92,8 +92,8 @@ export class Writes {
 }
 
 /** Converts the paths of a deletion to patterns, according to the dialect. */
-export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }: Dialect): readonly PathPattern[] {
-  const { fixesDepth, partialNamesInSelectOnly } = answers;
+export function patternsOf(paths: readonly Pick<PathText, "text">[], { rules }: Dialect): readonly PathPattern[] {
+  const { fixesDepth, partialNamesInSelectOnly } = rules;
   const patterns = paths.map(({ text }) => new PathPattern(fixesDepth ? `${text}!` : text));
   const partial = partialNamesInSelectOnly ? patterns.find(({ hasPartialNames }) => hasPartialNames) : undefined;
   if (partial === undefined) return patterns;

@@ -47,13 +47,13 @@ async function* measurementNames(show: Show, context: StatementContext): AsyncGe
   }
 }
 
-function mostRows({ offset, limit }: Show): number | undefined {
+function maxRows({ offset, limit }: Show): number | undefined {
   return limit === 0 ? undefined : Math.min(offset + limit, Number.MAX_SAFE_INTEGER);
 }
 
 async function* seriesKeys(show: Show, context: StatementContext): AsyncGenerator<readonly string[]> {
   const scope = await Scope.of(show, context);
-  for await (const rows of scope.rows({ of: "series", limit: mostRows(show) }))
+  for await (const rows of scope.rows({ of: "series", limit: maxRows(show) }))
     yield rows.flatMap((row) =>
       keysIn(row).map((tags) => [...row.parts, ...(tags === "" ? [] : partsOfKey(tags))].map(partOfSeriesKey).join("")),
     );
@@ -90,7 +90,7 @@ async function* shapeTables(
 async function* tagValues(show: Show, context: StatementContext): AsyncGenerator<Table> {
   const scope = await Scope.of(show, context);
   const keys = await scope.tagKeys(show.withKey);
-  const asked = { of: "tag values", keys, limit: mostRows(show) } as const;
+  const asked = { of: "tag values", keys, limit: maxRows(show) } as const;
   for await (const some of scope.measurements(asked))
     for (const [name, rows] of some)
       yield { ...textTable(name, ["key", "value"], []), batches: valueBatches(rows, new RowLimit(show)) };

@@ -36,7 +36,7 @@ function conditionOf({ options }: QueryRun, where: Search | undefined): Partial<
 
 /** Checks whether an empty search result is due to a misspelled tag key. Only visible series count. */
 async function checkKey(run: QueryRun, path: string, key: string, replies: readonly GroupReply[]): Promise<void> {
-  const { hasNotes, requiresTagKey } = run.answers;
+  const { hasNotes, requiresTagKey } = run.rules;
   if ((!hasNotes && !requiresTagKey) || (await hasRows(replies))) return;
   const anyValue: FragmentRequest = {
     ...plainFragment(run, { patterns: ["root"], range: ALL_TIMES }, { kind: "listSeries", limit: 1 }),

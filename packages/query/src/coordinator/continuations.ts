@@ -155,7 +155,7 @@ function afterSetRow(fragment: Fragment, series: readonly ResolvedSeries[], last
   if (time === undefined) return [later];
   const operation = { ...(fragment.operation as SetsOperation), keepsEmptySets: false };
   const ofSet = { ...ofPart(fragment, series, { kind: "only", key }), operation };
-  const unlimited = { ...ofSet, operation: { ...operation, mostRows: undefined } };
+  const unlimited = { ...ofSet, operation: { ...operation, maxRows: undefined } };
   const atTime = hasPoints(operation) ? within(unlimited, { from: time, to: time }) : undefined;
   const rest = [atTime, afterTime(ofSet, time)].flatMap((one) =>
     one === undefined ? [] : [{ fragment: one, series }],

@@ -102,10 +102,10 @@ export async function executeQuery(
 
 /** The statement decides, because the plans of levels and tags read by device too. */
 function withRoundingOf(statement: QueryStatement, options: QueryOptions): QueryOptions {
-  const { answers } = options;
-  if (answers?.mixedNumbers !== "exactByDevice") return options;
+  const { rules } = options;
+  if (rules?.mixedNumbers !== "exactByDevice") return options;
   const isByDevice = statement.kind === "select" && statement.alignByDevice && statement.alignByTags === undefined;
-  return { ...options, answers: { ...answers, mixedNumbers: isByDevice ? "exact" : "rounded" } };
+  return { ...options, rules: { ...rules, mixedNumbers: isByDevice ? "exact" : "rounded" } };
 }
 
 /** The memory of an entry of `findTagSets`, excluding its characters. */
@@ -157,7 +157,7 @@ async function runSelect(
   const checked = sharesColumns(plan) ? watchResult(planned, statement, context) : planned;
   let rows = addWindowEnds(checked, statement, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
-  if (hasSets && run.answers.hasNotes && (!returnsPartitions || listsDevices === true))
+  if (hasSets && run.rules.hasNotes && (!returnsPartitions || listsDevices === true))
     rows = { ...rows, batches: await notedBatches(run, statement, rows) };
   if (partitionKey !== undefined && !returnsPartitions && rows.foundNothing !== true)
     rows = addKeyColumns(rows, partitionKey, answer.timesOrdered && mixesDevices !== true, run.pacer);
@@ -291,7 +291,7 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const { found, ...merged } = await (merge.by === "results"
     ? runInputs(query, merge, watched)
     : (streamed ?? readGroups(query, plan, replies)));
-  const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
+  const inOrder: StepContext["inOrder"] = source.rules.order ?? ((series) => series);
   const readsSubquery = merge.by === "results";
   const run: PlanRun = { steps, query, readsSubquery, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;

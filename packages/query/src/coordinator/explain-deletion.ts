@@ -165,10 +165,10 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
   return [...sums, isComplete];
 }
 
-function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionStatement): readonly string[] {
+function patternsOf({ cluster, rules }: QueryRun, { kind, paths }: DeletionStatement): readonly string[] {
   return paths.flatMap(({ text }) => {
-    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text);
-    if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
+    const pattern = new PathPattern(rules.fixesDepth ? `${text}!` : text);
+    if (rules.partialNamesInSelectOnly && pattern.hasPartialNames)
       throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
     if (kind !== "deleteStorageGroup") return pattern.loggedText;
     const databases = cluster.storageGroups(pattern.prefixPath).filter((name) => pattern.matches(splitPath(name)));

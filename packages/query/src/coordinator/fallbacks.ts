@@ -16,7 +16,7 @@ import { plainFragment, QueryRun } from "./reply.ts";
  * on the schema, so it first runs as for other clients, and is rerun only if that was not enough.
  */
 
-/** Like `executeQuery`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the answer style. */
+/** Like `executeQuery`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the dialect. */
 export function executeWithFallbacks(
   statement: QueryStatement,
   cluster: QueryCluster,
@@ -59,14 +59,14 @@ function executeStatement(
 
 function executeSelect(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
   if (innermostOf(statement).alignByTags !== undefined) return executeQuery(statement, cluster, options);
-  const selectsBelow = options.answers?.selectsBelow === true && !statement.alignByDevice;
+  const selectsBelow = options.rules?.selectsBelow === true && !statement.alignByDevice;
   return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
 }
 
 /** Replicas reject `min_value` and `max_value` of TEXT and BOOLEAN, so the coordinator computes them from rows. */
 function withAnyType(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
   const result = executeQuery(statement, cluster, options);
-  if (options.answers?.ranksAnyType !== true) return result;
+  if (options.rules?.ranksAnyType !== true) return result;
   return result.catch((error: unknown) => {
     const ranks = statement.items.some(
       ({ expression }) => expression.kind === "call" && ["min_value", "max_value"].includes(expression.function),

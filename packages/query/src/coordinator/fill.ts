@@ -44,17 +44,17 @@ export function fillResult(
   runPlan: RunPlan,
 ): Rows {
   const all = fillRules(items, query.options);
-  const rules = columns.map(({ type, item }) =>
+  const fills = columns.map(({ type, item }) =>
     item === WHOLE || unfilled.includes(item) ? undefined : ruleFor(all, type),
   );
-  const filled = { columns, rules, windowSteps };
+  const filled = { columns, fills, windowSteps };
   const how = lastValueFill(query, source, filled, runPlan) ?? {
-    rules,
+    rules: fills,
     outside: valuesOutside(query, source, filled, runPlan),
   };
   const types = columns.map(({ type }) => type);
   return {
-    columns: definesMissing ? withConstantsDefined(columns, rules) : columns,
+    columns: definesMissing ? withConstantsDefined(columns, fills) : columns,
     batches: fillRows(batches, { ...how, types, descending, budget, pacer }),
   };
 }
@@ -73,7 +73,7 @@ export type RunPlan = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
 interface Filled {
   readonly columns: readonly RowColumn[];
   /** One rule per column. */
-  readonly rules: readonly (ColumnFill | undefined)[];
+  readonly fills: readonly (ColumnFill | undefined)[];
   /** The steps that compute the window columns. Undefined if they cannot be rerun for other windows. */
   readonly windowSteps: readonly Step[] | undefined;
 }
@@ -89,21 +89,21 @@ function valuesOutside(
   filled: Filled,
   runPlan: RunPlan,
 ): ((device: string) => ValuesOutside) | undefined {
-  const { grid, byDevice, answers } = source;
-  if (grid === undefined || answers.fillsFromOutside === "never" || filled.windowSteps === undefined) return undefined;
+  const { grid, byDevice, rules } = source;
+  if (grid === undefined || rules.fillsFromOutside === "never" || filled.windowSteps === undefined) return undefined;
   const windows = new OuterWindows(grid.steps, windowGrid(grid.spec), grid.label);
   return (device) => {
     const asked = byDevice ? findAgain(ofOneDevice(source, device), run.cluster) : source;
-    return valuesIn(new OutsideSearch(run, asked, filled, windows, runPlan), { ...filled, answers });
+    return valuesIn(new OutsideSearch(run, asked, filled, windows, runPlan), { ...filled, rules });
   };
 }
 
 function valuesIn(
   search: OutsideSearch,
-  { rules, answers: { fillsFromOutside } }: Filled & Pick<Source, "answers">,
+  { fills, rules: { fillsFromOutside } }: Filled & Pick<Source, "rules">,
 ): ValuesOutside {
   const isLookedFor = (at: number, side: Side) =>
-    fillsFromOutside !== "within a distance" || rules[at]?.[side] !== undefined;
+    fillsFromOutside !== "within a distance" || fills[at]?.[side] !== undefined;
   return (side, wanted) =>
     search.find(
       side,
@@ -116,8 +116,8 @@ function ofOneDevice(source: Source, device: string): Source {
   const patterns = source.items.map(({ text }) => `${device}.${text}${hasWildcard(text) ? "!" : ""}`);
   const items = source.items.map((item, at) => ({ ...item, patterns: [at] }));
   // The device may have been deleted in the meantime.
-  const answers = { ...source.answers, requiresSeries: false };
-  return { ...source, answers, items, patterns, ordersByFrom: false };
+  const rules = { ...source.rules, requiresSeries: false };
+  return { ...source, rules, items, patterns, ordersByFrom: false };
 }
 
 /** Removes the value filter from the source. */
@@ -185,7 +185,7 @@ class OutsideSearch {
   #farthest(side: Side, columns: ReadonlySet<number>): bigint | undefined {
     let farthest = 0n;
     for (const at of columns) {
-      const distance = this.#filled.rules[at]?.[side];
+      const distance = this.#filled.fills[at]?.[side];
       if (distance === undefined) return undefined;
       farthest = later(farthest, distance);
     }
@@ -367,22 +367,22 @@ const UNTIL_LAST: ColumnFill = { type: undefined, method: "untilLast", before: u
 function lastValueFill(
   query: QueryRun,
   source: Source,
-  { columns, rules: written, windowSteps }: Filled,
+  { columns, fills: written, windowSteps }: Filled,
   runPlan: RunPlan,
 ): Pick<FillOptions, "rules" | "outside"> | undefined {
-  const { grid, answers, items, levels, byDevice } = source;
-  if (grid === undefined || answers.fillsFromOutside !== "last points") return undefined;
+  const { grid, rules, items, levels, byDevice } = source;
+  if (grid === undefined || rules.fillsFromOutside !== "last points") return undefined;
   if (windowSteps?.length !== 0 || levels !== undefined || items.some(({ aggregate }) => aggregate !== "last_value"))
     return undefined;
-  const rules = columns.map(({ item }, at) => (item === WHOLE ? undefined : (written[at] ?? UNTIL_LAST)));
-  if (rules.some((rule) => rule !== undefined && rule.method !== "previous" && rule.method !== "untilLast"))
+  const fills = columns.map(({ item }, at) => (item === WHOLE ? undefined : (written[at] ?? UNTIL_LAST)));
+  if (fills.some((rule) => rule !== undefined && rule.method !== "previous" && rule.method !== "untilLast"))
     return undefined;
   const start = grid.steps.first(0n);
   const interval = grid.steps.last(0n) - start + 1n;
   const isInReach = ({ before, isNear }: ColumnFill, { time }: Point) =>
     (before === undefined || start - time <= before) && isNear?.(time, start) !== false;
   return {
-    rules: rules.map(
+    rules: fills.map(
       (rule) =>
         rule && { ...UNTIL_LAST, method: rule.method, before: (rule.before ?? interval) < interval ? 0n : undefined },
     ),
@@ -390,7 +390,7 @@ function lastValueFill(
       const asked = withoutFilter(byDevice ? findAgain(ofOneDevice(source, device), query.cluster) : source);
       if (side === "after") return await lastPoints(query, asked, ALL_TIMES, columns, runPlan);
       const points = await lastPoints(query, asked, { ...ALL_TIMES, to: start }, columns, runPlan);
-      return points.map((point, at) => (point && isInReach(rules[at] ?? UNTIL_LAST, point) ? point : undefined));
+      return points.map((point, at) => (point && isInReach(fills[at] ?? UNTIL_LAST, point) ? point : undefined));
     },
   };
 }

@@ -167,7 +167,7 @@ async function readLevels(
     pacer,
     notes,
     findings,
-    inOrder: source.answers.order ?? (<T>(all: T): T => all),
+    inOrder: source.rules.order ?? (<T>(all: T): T => all),
   };
   const columns = series.map(
     ({ path, type }): RowColumn => ({ name: path, key: path, type, aggregate: undefined, item: WHOLE }),
@@ -201,9 +201,9 @@ class LevelAggregation {
         if (column.item !== inputs[0] || column.isMissing === true) continue;
         const series = asSeries(column, item);
         // A type error should name the function of the statement, not one of its parts.
-        aggregateTypeOf(name, series, query.answers.ranksAnyType);
+        aggregateTypeOf(name, series, query.rules.ranksAnyType);
         for (const part of partsOf(name)) {
-          const type = aggregateTypeOf(part, series, query.answers.ranksAnyType);
+          const type = aggregateTypeOf(part, series, query.rules.ranksAnyType);
           this.#places.set(columnKey(item, part, column.operands?.[0]?.key ?? ""), this.#calls.length);
           this.#calls.push({ name: part, inputs: [at], parameters, type });
         }
@@ -308,7 +308,7 @@ const TEXT_BYTES = 128;
 const MAX_PASS_WINDOWS = 1024;
 const PASS_ADVICE = "use ALIGN BY TAGS, or select fewer measurements";
 
-const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, mostRows: 0 };
+const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, maxRows: 0 };
 
 /** Lists the tag groups and derives the columns. The aggregates are read when the rows are. */
 async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): Promise<FoundRows | undefined> {
@@ -324,7 +324,7 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
       const { measurement: key } = series;
       const type = aggregateTypeOf(aggregate, series, false);
       columns.add({
-        name: nameOfItem(source.items[item] as PlannedItem, key, source.answers),
+        name: nameOfItem(source.items[item] as PlannedItem, key, source.rules),
         aggregate,
         item,
         key,
@@ -350,7 +350,7 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
     }
   const examples = step.keys.map((_, at) => groups.find(({ values }) => values[at] !== null)?.values[at]);
   await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
-  const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.answers), columns.aggregates);
+  const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.rules), columns.aggregates);
   const rows = { columns: columns.finish(), batches: passes.batches() };
   const seconds = plan.steps.find((one) => one.kind === "seconds");
   return { ...(seconds === undefined ? rows : convertToSeconds(rows, seconds)), found };
@@ -384,7 +384,7 @@ async function openSets(query: QueryRun, plan: RowsPlan, read: Partial<SetsOpera
     items: aggregateItems(source),
     tags: [],
     windows: undefined,
-    mostRows: undefined,
+    maxRows: undefined,
     reversesSets: false,
     keepsEmptySets: false,
     ...read,

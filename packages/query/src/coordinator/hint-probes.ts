@@ -171,7 +171,7 @@ export class Probes {
 
   /** A probe that fails or times out confirms nothing. The user's result does not depend on it. */
   async #attempt(probe: (run: QueryRun) => Promise<boolean>): Promise<boolean> {
-    const { cluster, budget, signal, answers } = this.#run;
+    const { cluster, budget, signal, rules } = this.#run;
     const { progress: _, ...options } = this.#run.options;
     const { clock, leftMs } = options.deadline;
     this.#endMs ??= clock.monotonicMs() + Math.min(MAX_PROBE_MS, leftMs / 4);
@@ -183,7 +183,7 @@ export class Probes {
     const run = new QueryRun(cluster, {
       ...options,
       signal: abort.signal,
-      answers: { ...answers, hasNotes: false },
+      rules: { ...rules, hasNotes: false },
       maxMemoryBytes: budget.maxBytes - budget.usedBytes,
       mixesDevices: true,
     });

@@ -104,7 +104,7 @@ export function runWithHints<R extends Rows>(
   plan: Plan,
   runPlan: (run: QueryRun, plan: RowsPlan) => Promise<R>,
 ): Promise<R> {
-  if (run.options.sql === undefined || !run.answers.hasNotes) return runPlan(run, plan);
+  if (run.options.sql === undefined || !run.rules.hasNotes) return runPlan(run, plan);
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();

@@ -125,7 +125,7 @@ export class LastMerge {
   }
 
   async #keep(parts: ReadonlyMap<GroupNumber, Part>, joins: boolean): Promise<Joined | undefined> {
-    const order = this.#step.ordersNames ? this.#plan.source.answers.order : undefined;
+    const order = this.#step.ordersNames ? this.#plan.source.rules.order : undefined;
     const all = Array.from(parts.values(), ({ names }) => names);
     const before = Array.from(this.#kept?.groups.values() ?? []);
     const areSame = before.length === all.length && all.every((names, i) => names === before[i]);

@@ -39,7 +39,7 @@ export function readSets(
   read: SetsMerge,
   replies: readonly GroupReply[],
 ): Rows {
-  const { items, tags, mostRows, reversesSets } = read.operation;
+  const { items, tags, maxRows, reversesSets } = read.operation;
   const tagKeys = read.items.map(({ expression }) => tagIn(expression));
   const numbers = tagKeys.flatMap((key, item) => (key === undefined ? [item] : []));
   const named = replies.flatMap(({ series }) => series).sort((a, b) => comparePaths(a.path, b.path));
@@ -63,7 +63,7 @@ export function readSets(
         item,
         ofItems.get(item),
         layout,
-        source.answers,
+        source.rules,
       );
     const column = { name: alias ?? key, aggregate: undefined, item, key: tagOperand(key), type: DataType.TEXT };
     return [{ column, parts: [layout.columns.length + tags.indexOf(key)] }];
@@ -71,7 +71,7 @@ export function readSets(
   const hasPartials = items[0]?.name !== undefined;
   const beforeConversion = (values: Column, at: number): void =>
     recordLargeIntegers(values, layout.columns[at], run.findings);
-  const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout), beforeConversion };
+  const plan = { descending, reversesSets, maxRows, hasPartials, types: typesOf(layout), beforeConversion };
   const context = { source, findings: run.findings };
   const batches = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs, context));
   return { columns: outputs.map(({ column }) => column), batches };
@@ -166,7 +166,7 @@ interface GroupSets {
   readonly places: readonly number[];
 }
 
-interface MergePlan extends Pick<SetsOperation, "mostRows" | "reversesSets"> {
+interface MergePlan extends Pick<SetsOperation, "maxRows" | "reversesSets"> {
   readonly descending: boolean;
   readonly types: readonly SeriesType[];
   /** True if the rows are partial aggregates, so that those of one set and time become one row. */
@@ -347,7 +347,7 @@ class Merger {
     const ends: number[] = [];
     for (let set = this.#nextSet(open), hasRoom = true; hasRoom && set !== undefined; set = this.#nextSet(open)) {
       const isNew = set !== this.#set;
-      if (isNew) this.#rowsLeft = this.#plan.mostRows ?? Number.POSITIVE_INFINITY;
+      if (isNew) this.#rowsLeft = this.#plan.maxRows ?? Number.POSITIVE_INFINITY;
       this.#set = set;
       const same = open.length === 1 ? open : open.filter((cursor) => cursor.set === set);
       const empty = same.find((cursor) => !cursor.hasRow);

@@ -1,7 +1,7 @@
 import { hasCode } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, typeName } from "@ringtide/tsfile";
-import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
+import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
@@ -51,7 +51,7 @@ export async function withMixedTypes(
   options: QueryOptions,
   execute: (statement: SelectStatement) => Promise<QueryResult>,
 ): Promise<QueryResult> {
-  const maySkip = (options.answers ?? OWN_ANSWERS).mixesTypes || statement.keepsMissing === true;
+  const maySkip = (options.rules ?? OWN_RULES).mixesTypes || statement.keepsMissing === true;
   if (!maySkip || statement.last || statement.rowMarker !== undefined) return await execute(statement);
   const errors: unknown[] = [];
   const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>

@@ -32,7 +32,7 @@ export function withShortPaths(note: string): string {
 
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
 export async function noteSelected(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
-  if (!source.answers.hasNotes || source.pathTags?.rowMarker !== undefined) return;
+  if (!source.rules.hasNotes || source.pathTags?.rowMarker !== undefined) return;
   const missing = missingNames(source, found);
   const condition = source.pathTags?.condition;
   if (condition !== undefined) return missing.length === 0 ? undefined : noteUnchosen(run, missing, condition);
@@ -44,8 +44,8 @@ export async function noteSelected(run: QueryRun, source: Source, found: Matched
 
 /** Adds a note if a key of GROUP BY TAGS is null in all groups because no series has it. */
 export async function noteGroupedKeys(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
-  const { answers, tagKeys = [], patterns } = source;
-  if (!answers.hasNotes) return;
+  const { rules, tagKeys = [], patterns } = source;
+  if (!rules.hasNotes) return;
   const unseen = new Set(tagKeys);
   for (const series of found)
     for (const { tags = "[]" } of series) {
@@ -60,7 +60,7 @@ export async function noteGroupedKeys(run: QueryRun, source: Source, found: Matc
 
 /** Adds notes about held series that no device has. In `duration_if(a OR b)`, the result would not show that. */
 export async function noteHeldColumns(run: QueryRun, source: Source, { columns }: Rows): Promise<void> {
-  if (!source.answers.hasNotes || run.notes.length > 0 || source.pathTags?.condition !== undefined) return;
+  if (!source.rules.hasNotes || run.notes.length > 0 || source.pathTags?.condition !== undefined) return;
   const missing = columns.filter(({ isMissing }) => isMissing === true);
   await noteMissing(
     run,
@@ -189,7 +189,7 @@ function addNote(run: QueryRun, note: string | undefined): void {
 
 /** Adds a note if no group has a result for a SHOW or COUNT path. It only peeks, so no rows are consumed. */
 export async function noteNothing(run: QueryRun, path: string, replies: readonly GroupReply[]): Promise<void> {
-  if (!run.answers.hasNotes) return;
+  if (!run.rules.hasNotes) return;
   const first = await Promise.all(replies.map((reply) => reply.peekRows()));
   if (first.every((rows) => rows === undefined)) addNote(run, await noteOn(run, new PathPattern(path)));
 }

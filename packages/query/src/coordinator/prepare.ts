@@ -60,7 +60,7 @@ export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPl
     const { now, precision, zone } = run.options;
     // InfluxQL states the range of its windows, and a caller without notes would not learn of the change.
     const mayEndEarly =
-      asked.groupByClock !== undefined && asked.alignByTags?.windowRange === undefined && run.answers.hasNotes;
+      asked.groupByClock !== undefined && asked.alignByTags?.windowRange === undefined && run.rules.hasNotes;
     if (!mayEndEarly || !isTooManyWindows(error) || timeRangeOf(asked.where, now).to !== MAX_TIME) throw error;
     // Outside aggregates and WHERE, a name is an alias or a key.
     const items = [...aggregatesOf(asked), asked.where]
@@ -298,7 +298,7 @@ async function firstPoint(run: QueryRun, statement: SelectStatement, runPlan: Ru
     keys: [],
     descending: false,
     windows: undefined,
-    mostRows: undefined,
+    maxRows: undefined,
     reversesSets: false,
   };
   const times = await rangeOfValues(await runPlan(run, setRows(read, run)), run.pacer);

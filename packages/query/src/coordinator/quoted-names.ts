@@ -14,7 +14,7 @@ import {
   type SelectStatement,
   seriesIn,
 } from "@ringtide/sql";
-import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
+import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
 import { patternsOfPath } from "../plan/select.ts";
 import { isTypeError } from "../plan/type-choice.ts";
 import { type CheckedSelect, measurementsIn, namesOf } from "./hint-probes.ts";
@@ -33,7 +33,7 @@ function isNeedlesslyQuoted({ text, place, isTag }: PathText): boolean {
 
 /** True if `resolveQuotes` may change the statement. */
 export function hasNeedlessQuotes(statement: QueryStatement, options: QueryOptions): boolean {
-  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes) return false;
+  if (!(options.rules ?? OWN_RULES).ignoresNeedlessQuotes) return false;
   if (statement.kind === "explain") return hasNeedlessQuotes(statement.select, options);
   if (statement.kind !== "select")
     return "path" in statement && statement.path !== undefined && isNeedlesslyQuoted(statement.path);
@@ -136,7 +136,7 @@ export function explainingQuotedTexts(
   options: QueryOptions,
 ): Promise<QueryResult> {
   const texts = levelsOf(select).flatMap((level) => doubleQuotedTexts(level, options));
-  if (texts.length === 0 || !(options.answers ?? OWN_ANSWERS).hasNotes) return result;
+  if (texts.length === 0 || !(options.rules ?? OWN_RULES).hasNotes) return result;
   const explain = (error: unknown): never => {
     if (!(error instanceof RingtideError) || !isTypeError(error)) throw error;
     const { code, message, details } = error;

@@ -1,8 +1,8 @@
 import { abortWith, asRingtideError, type GroupNumber, hasCode, RingtideError, within } from "@ringtide/common";
 import { type ColumnBatch, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import {
-  type AnswerStyle,
-  OWN_ANSWERS,
+  type DialectRules,
+  OWN_RULES,
   type QueryCluster,
   type QueryOptions,
   type ReadBlocks,
@@ -81,7 +81,7 @@ function patternsWithPoints({ patterns, filterPatterns, operation, needsPoint }:
 export class QueryRun {
   readonly cluster: QueryCluster;
   readonly options: QueryOptions;
-  readonly answers: AnswerStyle;
+  readonly rules: DialectRules;
   /** True if the replicas report how many blocks they read. */
   readonly countsBlocks: boolean;
   readonly budget: MemoryBudget;
@@ -105,7 +105,7 @@ export class QueryRun {
     this.cluster = cluster;
     this.countsBlocks = countsBlocks;
     this.options = options;
-    this.answers = options.answers ?? OWN_ANSWERS;
+    this.rules = options.rules ?? OWN_RULES;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
     // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
     const heldBytes = (): number => this.budget.usedBytes;
@@ -150,7 +150,7 @@ export class QueryRun {
       const { visible } = this.cluster;
       const expired = this.cluster.expired?.(patternsWithPoints(fragment)) ?? [];
       const compact = this.cluster.isLocal?.(group) === true ? undefined : NEWEST_ENCODER_VERSION;
-      const numbersSeries = this.answers.order !== undefined;
+      const numbersSeries = this.rules.order !== undefined;
       const { countsBlocks } = this;
       const asked = {
         ...fragment,

@@ -36,15 +36,15 @@ type Rows = AsyncIterable<readonly Row[]>;
 type Batches = AsyncIterable<ColumnBatch>;
 type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 
-/** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
+/** Runs SHOW or COUNT. A path also covers its subtree, unless the dialect has `fixesDepth`. */
 export async function show(
   run: QueryRun,
   statement: ShowStatement | SummaryStatement | ExplainDeletionStatement,
 ): Promise<ResultSet> {
   if (statement.kind === "explainDeletion") return explainDeletion(run, statement);
   if (statement.kind === "summary") return summary(run, statement);
-  const { show: dressed } = run.answers;
-  const fixesDepth = run.answers.fixesDepth || "hasFixedDepth" in statement;
+  const { show: dressed } = run.rules;
+  const fixesDepth = run.rules.fixesDepth || "hasFixedDepth" in statement;
   const path = statement.path && { ...statement.path, text: `${statement.path.text}${fixesDepth ? "!" : ""}` };
   const result = await showOwn(run, { ...statement, path });
   return dressed?.(statement.kind, result, (device) => run.cluster.ttlMsOf?.(device)) ?? result;
@@ -124,7 +124,7 @@ function textResult(run: QueryRun, names: readonly string[], batches: AsyncGener
 }
 
 async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGenerator<KeyedRow[]> {
-  const { order, partialNamesInSelectOnly } = run.answers;
+  const { order, partialNamesInSelectOnly } = run.rules;
   const pattern = new PathPattern(path ?? "root");
   if (partialNamesInSelectOnly && pattern.hasPartialNames) return;
   const groups = run.cluster
@@ -141,7 +141,7 @@ async function showDevices(
   run: QueryRun,
   statement: Extract<ShowStatement, { kind: "showDevices" }>,
 ): Promise<ResultSet> {
-  const { offset, limit, groupColumn, isDetailed = run.answers.showsDetails } = statement;
+  const { offset, limit, groupColumn, isDetailed = run.rules.showsDetails } = statement;
   const replies = await browse(run, statement, { kind: "listDevices", limit: maxRows(offset, limit) });
   const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
   const groupOf = storageGroupsOf(run, statement.path?.text);
@@ -161,9 +161,9 @@ async function showTimeseries(
   run: QueryRun,
   statement: Extract<ShowStatement, { kind: "showTimeseries" }>,
 ): Promise<ResultSet> {
-  const { path, offset, limit, isLatestFirst, where, isDetailed = run.answers.showsDetails } = statement;
+  const { path, offset, limit, isLatestFirst, where, isDetailed = run.rules.showsDetails } = statement;
   // All clients expect the results of a tag search in path order.
-  const order = where?.kind === "tag" ? undefined : run.answers.order;
+  const order = where?.kind === "tag" ? undefined : run.rules.order;
   const most = order !== undefined || isLatestFirst === true ? undefined : maxRows(offset, limit);
   const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }), run.pacer);
   const inPlace = order === undefined ? listed : inOrder(listed, order);
@@ -227,7 +227,7 @@ async function showChildren(
   const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
   const children = limitKeys(kind === "showChildNodes" ? lastNodes(run, paths) : paths, { offset, limit });
   if (kind === "showChildNodes") return texts(run, ["child nodes"], children);
-  if (!run.answers.hasChildTypes) return texts(run, ["child paths"], children);
+  if (!run.rules.hasChildTypes) return texts(run, ["child paths"], children);
   return texts(run, ["child paths", "node types"], withNodeTypes(run, `${pattern.path}.*!`, children));
 }
 
@@ -236,7 +236,7 @@ async function showTags(run: QueryRun, statement: Extract<ShowStatement, { kind:
   const { key, tagCondition, offset, limit } = statement;
   const path = statement.path?.text ?? "root";
   const replies = openTagLists(run, path, { key, tagCondition, limit: maxRows(offset, limit) });
-  if (!(await hasRows(replies)) && run.answers.hasNotes)
+  if (!(await hasRows(replies)) && run.rules.hasNotes)
     await noteUnknownKey(run, path, [
       ...(key === undefined ? [] : [key]),
       ...seriesIn(tagCondition).map(({ text }) => text),

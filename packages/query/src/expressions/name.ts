@@ -9,12 +9,12 @@ import {
   seriesIn,
   type TimeExpression,
 } from "@ringtide/sql";
-import type { AnswerStyle } from "../api.ts";
+import type { DialectRules } from "../api.ts";
 import type { PlannedItem } from "../model.ts";
 import { FROM_FIRST_POINT, splitLastNode } from "./held.ts";
 import { isOperand } from "./operands.ts";
 
-export type NameStyle = Pick<AnswerStyle, "namesAsTyped" | "namesInShort">;
+export type NameStyle = Pick<DialectRules, "namesAsTyped" | "namesInShort">;
 
 interface Naming {
   /** The remaining names of series and aggregates, in order of appearance. */

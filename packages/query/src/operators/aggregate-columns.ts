@@ -42,7 +42,7 @@ export function keyedColumns(
 
 /**
  * Returns the distinct aggregate columns for these series, ordered by item and then series. With `parts`, functions are
- * split into the partial aggregates that GROUP BY LEVEL merges. For `ranksAnyType`, see `AnswerStyle`.
+ * split into the partial aggregates that GROUP BY LEVEL merges. For `ranksAnyType`, see `DialectRules`.
  */
 export function aggregateColumns(
   items: readonly AggregateItem[],

@@ -72,11 +72,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
       const type =
         step.isSparse === true
           ? checkedType({ name, parameters }, read.slice(0, takes.length))
-          : aggregateTypeOf(
-              name,
-              asSeries(input, item),
-              run.source.answers.ranksAnyType && !isDataDriven(step.windows),
-            );
+          : aggregateTypeOf(name, asSeries(input, item), run.source.rules.ranksAnyType && !isDataDriven(step.windows));
       const isMissing = result === "input" && read.some((one) => one.isMissing === true);
       const column = {
         name: role === "key" ? key : `${called}(${key})`,
@@ -316,14 +312,14 @@ function seriesOutputs(
   items: readonly AggregateItem[],
   read: readonly SeriesArgument[],
   isByLevel: boolean,
-  { answers }: Source,
+  { rules }: Source,
 ): Output[] {
   const argumentOf = ({ series }: AggregateColumn): SeriesArgument => read[series] as SeriesArgument;
   const columns = aggregateColumns(
     items,
     read.map(({ series }) => series),
     isByLevel,
-    answers.ranksAnyType,
+    rules.ranksAnyType,
   );
   const groups = Map.groupBy(columns, (column, at) =>
     isByLevel && needsAllPoints(column.name) ? columnKey(column.item, column.name, argumentOf(column).key) : at,
@@ -355,7 +351,7 @@ export function aggregateLevels(
   const ofAll = items.find(({ name }) => name === "count_time");
   if (ofAll !== undefined)
     throw new RingtideError("UNSUPPORTED", `${ofAll.called} counts the rows of all series together, not by level`);
-  const { answers } = run.source;
+  const { rules } = run.source;
   const found = run.source.tagKeys === undefined ? [] : run.found.flat();
   const tagged = new Map(found.map((series) => [series.path, series]));
   const taggedOf = ({ item, operands = [] }: RowColumn): ResolvedSeries | undefined => {
@@ -364,14 +360,14 @@ export function aggregateLevels(
     if (series === undefined || expression === undefined) return series;
     // The argument of an aggregate over held values may be an expression, whose first series a device may lack.
     const names = operands.map(({ key }) => splitLastNode(key).name);
-    return { ...series, measurement: nameOf(expression, names, answers) };
+    return { ...series, measurement: nameOf(expression, names, rules) };
   };
   const read = rows.columns.map((column) => {
     const series = taggedOf(column);
-    return { ...column, key: series === undefined ? nameOfColumn(column, step, answers) : seriesKey(series, levels) };
+    return { ...column, key: series === undefined ? nameOfColumn(column, step, rules) : seriesKey(series, levels) };
   });
   const named = {
-    answers,
+    rules,
     items: items.map(({ name: aggregate, inputs: [input = 0] }) => {
       const expression = step.computed[input];
       return { aggregate, text: expression?.kind === "series" ? expression.path.text : "" };

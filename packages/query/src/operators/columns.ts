@@ -30,7 +30,7 @@ export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "co
     const keys = placesIn(run, item, levels);
     checkAlias(alias, keys.length);
     for (const { key, prefix, isMissing } of keys) {
-      const name = alias ?? nameOfItem(planned, key, run.source.answers);
+      const name = alias ?? nameOfItem(planned, key, run.source.rules);
       if (isMissing === true) {
         const type = typeOfMissing({ aggregate });
         columns.push({ name, type, aggregate, item, key, prefix, isMissing });
@@ -100,7 +100,7 @@ function placesIn(
       else names.add(nameAtLevel(source, item, seriesKey(series, levels)));
     }
   }
-  return names.size === 0 ? places : orderedLevels(names, source.answers).map((key) => ({ key, prefix: 0 }));
+  return names.size === 0 ? places : orderedLevels(names, source.rules).map((key) => ({ key, prefix: 0 }));
 }
 
 /** Returns the result of a query that matched no series. */

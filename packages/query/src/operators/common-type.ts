@@ -26,7 +26,7 @@ const MAX_LISTED = 10;
 const TAG_VALUES = /^\[.*\]\./s;
 
 export interface RoundingContext {
-  readonly source: Pick<Source, "answers">;
+  readonly source: Pick<Source, "rules">;
   readonly findings: Findings;
 }
 
@@ -85,7 +85,7 @@ export function checkParts(aggregate: FunctionName, parts: readonly Column[], ru
 }
 
 function reportRounding(measurements: readonly string[], { source, findings }: RoundingContext): void {
-  const { mixedNumbers } = source.answers;
+  const { mixedNumbers } = source.rules;
   // TYPE_MISMATCH would make the query run again without some series.
   if (mixedNumbers === "exact")
     throw new RingtideError("VALUE_OUT_OF_RANGE", `the result would have ${noteOnRounding(measurements)}`);

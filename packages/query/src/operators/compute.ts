@@ -165,7 +165,7 @@ async function columnsOfItems(
     budget,
     pacer,
     source,
-  }: Pick<StepContext, "budget" | "pacer"> & { readonly source: Pick<Source, "answers" | "windows"> },
+  }: Pick<StepContext, "budget" | "pacer"> & { readonly source: Pick<Source, "rules" | "windows"> },
   heldFilter?: number,
 ): Promise<ComputedColumns> {
   const read = columns.map((column, at): ReadColumn => ({ ...column, at }));
@@ -185,7 +185,7 @@ async function columnsOfItems(
       if (pacer.isDue) await pacer.pace();
       const made = computedColumn(item, number, combination, {
         firstPlace: read.length + calls.length,
-        style: source.answers,
+        style: source.rules,
         windowEnds,
         points: item.isOnlyAtPoints === true ? ofItems.get(POINT_ITEM)?.[0] : undefined,
       });

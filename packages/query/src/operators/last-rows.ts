@@ -29,11 +29,11 @@ const NUMBER = 4;
 
 /** Produces the rows of SELECT LAST: one per series, with the timestamp of its last point. */
 export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: StepContext): Promise<Rows> {
-  const { answers } = run.source;
+  const { rules } = run.source;
   const columns = step.names.map((name): RowColumn => {
     return { name, type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: name };
   });
-  if (run.found.every((matches) => matches.length === 0)) return noRows(answers.keepsColumns ? columns : []);
+  if (run.found.every((matches) => matches.length === 0)) return noRows(rules.keepsColumns ? columns : []);
   const { last, batches } = rows;
   if (last?.staysApart === true) return { columns, batches, last };
   const named = last === undefined ? await arranged(batches, step, run) : withNames(last.names, batches);
@@ -47,11 +47,11 @@ async function arranged(
   { until, ordersNames }: Extract<Step, { kind: "last" }>,
   run: StepContext,
 ): Promise<AsyncIterable<ColumnBatch>> {
-  const { items, answers } = run.source;
+  const { items, rules } = run.source;
   const inTime = until === undefined ? batches : upTo(until, batches);
   const ordered = ordersNames ? inOrderOf(inTime, run) : inTime;
   if (items.some(({ alias }) => alias !== undefined)) return await withAliases(ordered, run);
-  return answers.lastShowsAliases ? ordered : withStoredPaths(ordered);
+  return rules.lastShowsAliases ? ordered : withStoredPaths(ordered);
 }
 
 async function* withNames(names: LastNames, points: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {

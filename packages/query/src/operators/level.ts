@@ -1,7 +1,7 @@
 import { assert, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
-import type { AnswerStyle } from "../api.ts";
+import type { DialectRules } from "../api.ts";
 import { finishPartials, mergePartials, partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
@@ -60,19 +60,19 @@ function mergedColumn(batch: ColumnBatch, column: LevelColumn, { findings }: Rou
 
 const LAST_NODE = /(?<=^|[."])(?:"(?:[^"]|"")*"|[^."]+)$/;
 
-interface NamedItems extends Pick<Source, "answers"> {
+interface NamedItems extends Pick<Source, "rules"> {
   readonly items: readonly Pick<PlannedItem, "aggregate" | "text">[];
 }
 
 /** Returns the level name of an item's column. With `countsMeasurementsTogether`, `count(*)` has a single name. */
-export function nameAtLevel({ answers, items }: NamedItems, item: number, key: string): string {
+export function nameAtLevel({ rules, items }: NamedItems, item: number, key: string): string {
   const { aggregate, text = "" } = items[item] ?? {};
-  const isOne = answers.countsMeasurementsTogether && aggregate === "count" && text.endsWith("*");
+  const isOne = rules.countsMeasurementsTogether && aggregate === "count" && text.endsWith("*");
   return isOne ? key.replace(LAST_NODE, "*") : key;
 }
 
 /** Sorts the names of an item's columns into the order that the client expects. */
-export function orderedLevels(names: ReadonlySet<string>, { ordersLevelsByName }: AnswerStyle): readonly string[] {
+export function orderedLevels(names: ReadonlySet<string>, { ordersLevelsByName }: DialectRules): readonly string[] {
   return ordersLevelsByName ? [...names].sort(comparePaths) : [...names];
 }
 
@@ -102,7 +102,7 @@ export function mergeAggregates(rows: Rows, items: readonly (AggregateName | und
     if (aggregate === undefined) return [];
     const isOwnPart = partsOf(aggregate)[0] === aggregate;
     const keys = new Set(ofItems.get(item)?.map(({ key }) => key));
-    return orderedLevels(keys, run.source.answers).map((key) => {
+    return orderedLevels(keys, run.source.rules).map((key) => {
       const parts = partsOf(aggregate).map((part) => places.get(columnKey(item, part, key)) ?? -1);
       const { type: ofPart = DataType.DOUBLE } = merged[parts[0] ?? -1] ?? {};
       const type = isOwnPart ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];

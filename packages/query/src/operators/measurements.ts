@@ -49,7 +49,7 @@ export async function alignMeasurements(
 ): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
-  if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
+  if (devices.length === 0 && !run.source.rules.keepsColumns) return noRows();
   const columns = await (run.source.pathTags?.rowMarker === undefined ? columnsOf : columnsByType)(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
   const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run, one, slice, columns);
@@ -82,7 +82,7 @@ async function columnsOf(
   devices: readonly DeviceRows[],
 ): Promise<readonly MeasurementColumn[]> {
   const columns: MeasurementColumn[] = [];
-  const widens = source.answers.mixedNumbers !== "refused";
+  const widens = source.rules.mixedNumbers !== "refused";
   for (const [at, item] of source.items.entries()) {
     const seen = new Map<string, { type: SeriesType; path: string }>();
     for (const pattern of item.patterns) {
@@ -105,17 +105,17 @@ async function columnsOf(
     }
     const { aggregate, alias, text } = item;
     const isMissing = seen.size === 0;
-    if (isMissing && aggregate === undefined && source.answers.hasConstantColumns && TEXT_AS_NAME.test(text)) {
+    if (isMissing && aggregate === undefined && source.rules.hasConstantColumns && TEXT_AS_NAME.test(text)) {
       const constant = nameOfNode(text);
       columns.push({ name: alias ?? constant, aggregate, item: at, key: text, type: DataType.TEXT, constant });
       continue;
     }
-    if (isMissing && (source.answers.keepsColumns || isExact(`root.x.${text}`)))
+    if (isMissing && (source.rules.keepsColumns || isExact(`root.x.${text}`)))
       seen.set(text, { type: typeOfMissing(item), path: "" });
     checkAlias(alias, seen.size);
     for (const [key, { type }] of seen)
       columns.push({
-        name: alias ?? nameOfItem(item, key, source.answers),
+        name: alias ?? nameOfItem(item, key, source.rules),
         aggregate,
         item: at,
         key,
@@ -138,7 +138,7 @@ async function columnsByType(
   );
   for (const [at, item] of source.items.entries()) {
     if (pacer.isDue) await pacer.pace();
-    const { aggregate, text: key, alias: name = nameOfItem(item, key, source.answers) } = item;
+    const { aggregate, text: key, alias: name = nameOfItem(item, key, source.rules) } = item;
     for (const type of new Set(byName.get(key)?.map((one) => typeOfFunction(item, one))))
       columns.push({ name, aggregate, item: at, key, type, isOfOneType: true });
   }

@@ -10,7 +10,7 @@ import {
   valueAs,
   valueAt,
 } from "@ringtide/tsfile";
-import type { AnswerStyle, TagValues } from "../api.ts";
+import type { DialectRules, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
@@ -73,7 +73,7 @@ export class TagColumns {
  */
 export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
-  if (source.compared.length > 0 && source.answers.hasNotes) run.notes.push(JOINT_FILTER);
+  if (source.compared.length > 0 && source.rules.hasNotes) run.notes.push(JOINT_FILTER);
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
   const columns = new TagColumns(step);
   const groups = new Map<string, TagGroup>();
@@ -84,7 +84,7 @@ export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): 
     const { measurement = "", tags = "[]" } = computedFrom ?? seriesOf.get(read.key) ?? {};
     const name =
       computedFrom === undefined
-        ? nameOfItem(source.items[read.item] as PlannedItem, measurement, source.answers)
+        ? nameOfItem(source.items[read.item] as PlannedItem, measurement, source.rules)
         : read.name;
     const group = groups.get(tags) ?? { values: JSON.parse(tags) as TagValues, places: [] };
     group.places[columns.add({ ...read, name, key: measurement })] = place;
@@ -92,7 +92,7 @@ export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): 
   }
   const shape = {
     keys: step.keys,
-    groups: inTagOrder([...groups.values()], source.answers),
+    groups: inTagOrder([...groups.values()], source.rules),
     results: columns.aggregates,
   };
   return { columns: columns.finish(), batches: pivoted(rows.batches, shape, run) };
@@ -100,7 +100,7 @@ export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): 
 
 export function inTagOrder<Group extends Pick<TagGroup, "values">>(
   groups: readonly Group[],
-  { tagOrder }: AnswerStyle,
+  { tagOrder }: DialectRules,
 ): readonly Group[] {
   const sorted = groups.toSorted((a, b) => compareValues(a.values, b.values));
   return tagOrder?.(sorted) ?? sorted;

@@ -50,7 +50,7 @@ function pathColumn(expression: Expression): PlannedColumn | undefined {
 
 /** The properties of the rows that affect the steps. */
 interface Rows {
-  readonly source: Pick<Source, "byDevice" | "answers" | "ordersByFrom">;
+  readonly source: Pick<Source, "byDevice" | "rules" | "ordersByFrom">;
   readonly hasTime: boolean;
   /** True for raw rows, each of which must have at least one non-null result column. */
   readonly isPlain: boolean;
@@ -114,9 +114,9 @@ function keysToSort(keys: readonly PlannedKey[], { source, hasTime, repeatsTimes
   const [first, second] = some;
   if (first === undefined) return [];
   if (repeatsTimes === true && second !== undefined) return some;
-  const { byDevice, answers, ordersByFrom } = source;
+  const { byDevice, rules, ordersByFrom } = source;
   // There is one row per timestamp, or one per timestamp and device.
-  if (first.by === "time") return byDevice && (answers.mixesDevices || second !== undefined) ? some : [];
+  if (first.by === "time") return byDevice && (rules.mixesDevices || second !== undefined) ? some : [];
   const isByDevice = typeof first.by === "object" && "name" in first.by;
   const isInOrder = isByDevice && !first.descending && !ordersByFrom && (second === undefined || second.by === "time");
   return isInOrder ? [] : some;
@@ -142,7 +142,7 @@ export function fillRulesAt(time: bigint, items: readonly FillItem[], options: Q
   const exact = (span: Duration | undefined, sign: 1 | -1) =>
     span && (span.months === 0 ? span.ticks : (monthAdder(options)(time, sign * span.months) - time) * BigInt(sign));
   return items.map((item) => {
-    const isPrevious = item.method === "untilLast" && options.answers?.fillsPastLast === true;
+    const isPrevious = item.method === "untilLast" && options.rules?.fillsPastLast === true;
     const rule = ruleOf(isPrevious ? { ...item, method: "previous" } : item);
     return { ...rule, before: exact(item.before, -1), after: exact(item.after, 1) };
   });

@@ -18,7 +18,7 @@ import {
   type SelectStatement,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
-import { OWN_ANSWERS } from "../api.ts";
+import { OWN_RULES } from "../api.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
 import { integratesIntervals, isMeter } from "../held-model.ts";
 import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
@@ -268,8 +268,8 @@ export function outerPlan(
     offset: 0,
     limit: undefined,
   };
-  const answers = { ...(options.answers ?? OWN_ANSWERS), fillsFromOutside: "never" } as const;
-  const plan = planOf(statement, cluster, { ...options, answers, computesHere: true });
+  const rules = { ...(options.rules ?? OWN_RULES), fillsFromOutside: "never" } as const;
+  const plan = planOf(statement, cluster, { ...options, rules, computesHere: true });
   const maxRows = limit === undefined ? undefined : offset + limit;
   const steps = plan.steps.flatMap((step) =>
     step.kind === "aggregate" ? aggregateSteps(step, select, read) : adaptStep(step, keys, maxRows),

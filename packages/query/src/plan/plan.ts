@@ -1,6 +1,6 @@
 import { calledName, hasValueGroups, type SelectStatement, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
-import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
+import { OWN_RULES, type QueryCluster, type QueryOptions } from "../api.ts";
 import { needsSeries } from "../expressions/nulls.ts";
 import { joinsRows, looksAround } from "../expressions/operands.ts";
 import type { FillRule } from "../fill-rule.ts";
@@ -99,7 +99,7 @@ function plainPlan(written: SelectStatement, cluster: QueryCluster, options: Que
         : aggregatedRows(source, reads, { ...ofRows, cutsBack, holding });
     return finished(rows, [...(held?.secondsSteps(source) ?? []), ...steps], { ...answer, operation });
   }
-  if (isFilled && singleTime(statement.where) !== undefined && source.answers.fillsFromOutside !== "never") {
+  if (isFilled && singleTime(statement.where) !== undefined && source.rules.fillsFromOutside !== "never") {
     const rows = oneTimeRows(source, statement, options);
     return finished(rows, steps, { ...answer, descending: false, operation: "FILL" });
   }
@@ -124,9 +124,9 @@ function needsAscending({ items }: ComputeStep): boolean {
  * True if data-driven windows may be formed starting from the last row, which avoids buffering them. SESSION and
  * CONDITION give the same windows in both directions.
  */
-function canCutBackwards({ groupByRows }: SelectStatement, { answers }: Source): boolean {
+function canCutBackwards({ groupByRows }: SelectStatement, { rules }: Source): boolean {
   const kind = groupByRows?.windows.kind;
-  return kind !== undefined && (answers.cutsBackwards || kind === "session" || kind === "condition");
+  return kind !== undefined && (rules.cutsBackwards || kind === "session" || kind === "condition");
 }
 
 function stagesOf(
@@ -136,13 +136,13 @@ function stagesOf(
   options: QueryOptions,
 ): Stages {
   const { where, alignByDevice, groupByRows, having } = statement;
-  const { answers = OWN_ANSWERS, now } = options;
+  const { rules = OWN_RULES, now } = options;
   const readsRows = alignByDevice && runsOnCoordinator(statement, options);
   const filters = filtersDevicesOnCoordinator(statement, readsRows);
   if (filters && where !== undefined) checkRowByRow(where);
   return items.stages({
     now,
-    calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
+    calledAs: (name, typed) => (rules.namesAsTyped ? typed : calledName(name, typed)),
     isReadable: () => !readsRows && groupByRows === undefined,
     where: filters ? where : undefined,
     having,
@@ -290,12 +290,12 @@ function oneTimeRows(source: Source, statement: SelectStatement, options: QueryO
   if (source.range.to !== time || source.predicate !== undefined) {
     throw semantic("FILL at a single timestamp requires WHERE time = TIMESTAMP and no other condition");
   }
-  const rules = fillRulesAt(time, statement.fill, options).map(replicaRule);
-  if (source.answers.fillsOtherTypes && !rules.some(({ type }) => type === undefined))
-    rules.push({ type: undefined, method: "previous", before: undefined, after: undefined });
+  const fills = fillRulesAt(time, statement.fill, options).map(replicaRule);
+  if (source.rules.fillsOtherTypes && !fills.some(({ type }) => type === undefined))
+    fills.push({ type: undefined, method: "previous", before: undefined, after: undefined });
   return {
     source,
-    replicaSteps: [{ kind: "fillAt", time, rules }],
+    replicaSteps: [{ kind: "fillAt", time, rules: fills }],
     merge: mergeOf(source),
     descending: false,
     steps: [{ kind: "notes" }, arranged(source)],
@@ -312,9 +312,9 @@ function replicaRule({ method, ...rule }: ColumnFill): FillRule {
 /** Plans SELECT LAST: one row per series, in path order. */
 function lastPlan(source: Source, statement: SelectStatement): Plan {
   const { offset, limit, orderBy = [] } = statement;
-  const { answers, range, predicate } = source;
+  const { rules, range, predicate } = source;
   // Some clients expect a series to be omitted if its last point is after the range.
-  const checksEndOnCoordinator = answers.lastHasEnd && predicate === undefined;
+  const checksEndOnCoordinator = rules.lastHasEnd && predicate === undefined;
   const keys = orderBy.map(({ expression, ...order }): PlannedKey => {
     const name = expression.kind === "series" ? expression.path.text : "";
     return { ...order, by: expression.kind === "time" ? "time" : { name } };
@@ -331,9 +331,9 @@ function lastPlan(source: Source, statement: SelectStatement): Plan {
       { kind: "notes" },
       {
         kind: "last",
-        names: answers.lastColumns,
+        names: rules.lastColumns,
         until: checksEndOnCoordinator ? range.to : undefined,
-        ordersNames: answers.order !== undefined,
+        ordersNames: rules.order !== undefined,
         numbersValues: sorts,
       },
       ...(sorts ? [{ kind: "sort", keys, maxRows } as const] : []),

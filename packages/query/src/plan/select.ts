@@ -12,7 +12,7 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import { MIN_TIME, seriesTypeNamed } from "@ringtide/tsfile";
-import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
+import { type DialectRules, OWN_RULES, type QueryCluster, type QueryOptions } from "../api.ts";
 import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
@@ -87,20 +87,20 @@ function checkByDevice(statement: SelectStatement): void {
 }
 
 export function sourceOf(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Source {
-  const { answers = OWN_ANSWERS } = options;
+  const { rules = OWN_RULES } = options;
   const isOnCoordinator = runsOnCoordinator(statement, options);
   if (statement.alignByDevice) checkByDevice(statement);
-  const prefixes = prefixesOf(statement, answers);
+  const prefixes = prefixesOf(statement, rules);
   const patternsOf = (path: string) => seriesPatterns(path, statement, options);
   const patterns = new PatternList();
   const items = statement.items.map((item) => {
     const { text, isReference } = selectedSeries(item);
     // Without patterns, the item gets a column of nulls, which `addReferences` replaces.
-    if (isReference) return { ...functionOf(item, answers), text, alias: item.alias, patterns: [] };
+    if (isReference) return { ...functionOf(item, rules), text, alias: item.alias, patterns: [] };
     // ALL AS takes only measurements, and one may be named `root`.
     const isFromRoot = isFull(text) && statement.rowMarker === undefined;
     return {
-      ...functionOf(item, answers),
+      ...functionOf(item, rules),
       text,
       alias: item.alias,
       patterns: (isFromRoot ? [text] : prefixes.map((prefix) => `${prefix}.${text}`))
@@ -119,7 +119,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   const isSelected = new Set(statement.tagCondition === undefined ? selected : []);
   const filterPatterns = named.filter((path) => !isSelected.has(path));
   return {
-    answers,
+    rules,
     items,
     patterns: selected,
     filterPatterns,
@@ -131,7 +131,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     groups: groupsOf(cluster, [...selected, ...filterPatterns]),
     filterGroup: oneGroup(cluster, named),
     byDevice: statement.alignByDevice,
-    ordersByFrom: statement.alignByDevice && answers.ordersByFrom && statement.from.length > 1,
+    ordersByFrom: statement.alignByDevice && rules.ordersByFrom && statement.from.length > 1,
     levels: statement.groupByLevels,
     tagKeys: statement.groupByTags,
     ...((statement.keepsMissing || statement.rowMarker !== undefined) && { keepsMissing: true }),
@@ -197,7 +197,7 @@ function conditionOf(
   return splitByTime(predicateOf(where, { now, expand }));
 }
 
-function functionOf({ expression }: SelectItem, { namesAsTyped }: AnswerStyle) {
+function functionOf({ expression }: SelectItem, { namesAsTyped }: DialectRules) {
   if (expression.kind !== "call") return { aggregate: undefined, called: "" };
   const { function: name, typed } = expression;
   assert(isAggregate(name), "functions in SELECT are aggregates");
@@ -219,11 +219,11 @@ export function findAgain(source: Source, cluster: QueryCluster): Source {
 
 /** Returns the patterns that `sourceOf` gives a path of the statement. */
 export function patternsOfPath(text: string, statement: SelectStatement, options: QueryOptions): readonly string[] {
-  const prefixes = prefixesOf(statement, options.answers ?? OWN_ANSWERS);
+  const prefixes = prefixesOf(statement, options.rules ?? OWN_RULES);
   return prefixes.flatMap((prefix) => seriesPatterns(joinPath(prefix, text), statement, options));
 }
 
-function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices }: AnswerStyle): string[] {
+function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices }: DialectRules): string[] {
   if (!alignByDevice || !findsDeepDevices) return from.map(({ text }) => text);
   return from.flatMap(({ text }) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
 }
@@ -237,11 +237,11 @@ function endsWithAny(path: string): boolean {
 function seriesPatterns(
   path: string,
   { alignByDevice }: SelectStatement,
-  { answers = OWN_ANSWERS, parentPaths }: QueryOptions,
+  { rules = OWN_RULES, parentPaths }: QueryOptions,
 ): readonly string[] {
   if (new PathPattern(path).isExact) return [parentPaths?.has(path) === true ? `${path}.*` : path];
-  if (answers.fixesDepth) return [`${path}!`];
-  return answers.selectsBelow && !alignByDevice && !endsWithAny(path) ? [path, `${path}.*`] : [path];
+  if (rules.fixesDepth) return [`${path}!`];
+  return rules.selectsBelow && !alignByDevice && !endsWithAny(path) ? [path, `${path}.*`] : [path];
 }
 
 export function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {

@@ -15,7 +15,7 @@ import {
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
+import { OWN_RULES, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
 import { integratesIntervals } from "../held-model.ts";
@@ -101,7 +101,7 @@ class SetPlanner {
     this.#byTags = alignByTags;
     this.#windows = windows;
     const { subqueries, rowTime } = alignByTags;
-    const { now, computesHere, answers = OWN_ANSWERS } = context.options;
+    const { now, computesHere, rules = OWN_RULES } = context.options;
     const items = new PlannedItems(statement.items);
     this.#rowTime =
       rowTime?.kind === "constant" && isTime(rowTime.value)
@@ -120,7 +120,7 @@ class SetPlanner {
     this.#isAggregated = operands.some(({ kind }) => kind === "call");
     this.#stages = items.stages({
       now,
-      calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
+      calledAs: (name, typed) => (rules.namesAsTyped ? typed : calledName(name, typed)),
       isReadable: () => isPushedDown,
       held: this.#held,
       where: subqueries && statement.where,
@@ -271,8 +271,8 @@ class SetPlanner {
     const descending = !reduces && this.#worksDescending;
     if (subqueries === undefined) {
       const windows = reduces ? undefined : this.#windows.windows;
-      const mostRows = reduces ? undefined : this.#maxInputRows;
-      const read = { ...this.#statement, where: this.#where, items, keys, descending, reversesSets, windows, mostRows };
+      const maxRows = reduces ? undefined : this.#maxInputRows;
+      const read = { ...this.#statement, where: this.#where, items, keys, descending, reversesSets, windows, maxRows };
       return setRows(read, this.#context);
     }
     const { joins, keepsOrder = false } = subqueries;
@@ -393,7 +393,7 @@ export interface SetRead
   /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
   readonly windows: WindowSpec | undefined;
   /** Only this many first rows of each set are returned. */
-  readonly mostRows: number | undefined;
+  readonly maxRows: number | undefined;
   /** The sets come in descending order. */
   readonly reversesSets: boolean;
 }
@@ -410,7 +410,7 @@ export interface SetRead
  * DEVICE, and `item` is the item's index. A name that no device has gets a column with `isMissing`. A missing tag is null.
  */
 export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsPlan {
-  const { from, where, keys, windows, mostRows, descending, reversesSets } = read;
+  const { from, where, keys, windows, maxRows, descending, reversesSets } = read;
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
@@ -444,7 +444,7 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
         items,
         tags,
         windows,
-        mostRows,
+        maxRows,
         reversesSets,
         keepsEmptySets: false,
       },
@@ -463,15 +463,15 @@ export function allSets(
 ): RowsPlan {
   const { from, tagCondition } = select;
   const expression = { kind: "series", path: { text: measurement, place: { offset: 0, length: 0 } } } as const;
-  const answers = { ...(options.answers ?? OWN_ANSWERS), fixesDepth: true };
-  const source = sourceOfDevices({ from, items: [{ expression, alias: undefined }] }, cluster, { ...options, answers });
+  const rules = { ...(options.rules ?? OWN_RULES), fixesDepth: true };
+  const source = sourceOfDevices({ from, items: [{ expression, alias: undefined }] }, cluster, { ...options, rules });
   const operation: SetsOperation = {
     kind: "sets",
     keys,
     items: [],
     tags: [],
     windows: undefined,
-    mostRows: 0,
+    maxRows: 0,
     reversesSets: false,
     keepsEmptySets: true,
   };

@@ -66,7 +66,7 @@ export function needsSplit(select: SelectStatement, context: PlanContext): boole
   if (groupByTags === undefined || subquery !== undefined) return false;
   return (
     !isPlainTagQuery(select) ||
-    (context.options.answers?.restrictsTags !== true &&
+    (context.options.rules?.restrictsTags !== true &&
       (aggregatesOf(select).some(needsTagSets) || filtersHeldRowsHere(select, context)))
   );
 }
@@ -353,7 +353,7 @@ function describe(expression: Expression): string {
 function withMissingColumns(plan: Plan): Plan {
   const { source } = plan;
   if (source.keepsMissing !== true) return plan;
-  return { ...plan, source: { ...source, answers: { ...source.answers, keepsColumns: true } } };
+  return { ...plan, source: { ...source, rules: { ...source.rules, keepsColumns: true } } };
 }
 
 function checkShifts(select: SelectStatement): void {

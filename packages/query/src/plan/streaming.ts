@@ -62,9 +62,9 @@ export function maxColumnsOf(
 }
 
 /** IoTDB's order depends on which series are listed, and streaming lists only samples. Clients read columns by position. */
-function ordersBySeries({ answers, items }: Source, lastStep: Streaming["lastStep"]): boolean {
-  if (answers.order === undefined) return false;
-  return lastStep.kind === "tags" ? items.some(({ text }) => hasWildcard(text)) : !answers.ordersLevelsByName;
+function ordersBySeries({ rules, items }: Source, lastStep: Streaming["lastStep"]): boolean {
+  if (rules.order === undefined) return false;
+  return lastStep.kind === "tags" ? items.some(({ text }) => hasWildcard(text)) : !rules.ordersLevelsByName;
 }
 
 /** If no data group names more series than this, the plan uses its columns. */

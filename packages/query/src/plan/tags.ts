@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type Call, entryOf, type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
+import { OWN_RULES, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { Plan } from "../model.ts";
 import { limited } from "./clauses.ts";
 import { semantic } from "./select.ts";
@@ -25,16 +25,16 @@ export function tagPlan(
   planOf: (statement: SelectStatement, cluster: QueryCluster, options: QueryOptions) => Plan,
 ): Plan {
   const { items, where, groupByTags: keys, offset, limit } = statement;
-  const { answers = OWN_ANSWERS } = options;
+  const { rules = OWN_RULES } = options;
   for (const { expression } of items)
     if (expression.kind === "call" && UNGROUPED.includes(expression.function))
       throw new RingtideError(
         "UNSUPPORTED",
         `GROUP BY TAGS does not support ${expression.function} across several series`,
       );
-  if (answers.restrictsTags && seriesIn(where).length > 0)
+  if (rules.restrictsTags && seriesIn(where).length > 0)
     throw semantic("GROUP BY TAGS supports only time conditions for this client", { rule: "tagsWithValueFilter" });
-  if (answers.restrictsTags && (limit !== undefined || offset > 0))
+  if (rules.restrictsTags && (limit !== undefined || offset > 0))
     throw semantic("GROUP BY TAGS cannot be combined with LIMIT or OFFSET for this client", {
       rule: "tagsWithClause",
       clause: limit === undefined ? "OFFSET" : "LIMIT",
@@ -42,7 +42,7 @@ export function tagPlan(
   const unnamed = items.map(({ expression }) => ({ expression, alias: undefined }));
   const plan = planOf({ ...statement, items: unnamed, groupByLevels: [0], offset: 0, limit: undefined }, cluster, {
     ...options,
-    answers: { ...answers, countsMeasurementsTogether: false, ordersLevelsByName: false },
+    rules: { ...rules, countsMeasurementsTogether: false, ordersLevelsByName: false },
   });
   return {
     ...plan,

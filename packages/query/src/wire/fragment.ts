@@ -343,7 +343,7 @@ function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   });
   writeList(out, operation.tags, (key) => out.text(key));
   writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
-  writeOptional(out, operation.mostRows, (rows) => out.u53(rows));
+  writeOptional(out, operation.maxRows, (rows) => out.u53(rows));
   out.u8(operation.reversesSets ? 1 : 0).u8(operation.keepsEmptySets ? 1 : 0);
 }
 
@@ -361,7 +361,7 @@ function readSetsOperation(input: ByteReader): SetsOperation {
     items,
     tags: readList(input, 4, () => input.text()),
     windows: readOptional(input, () => readWindows(input)),
-    mostRows: readOptional(input, () => input.u53()),
+    maxRows: readOptional(input, () => input.u53()),
     reversesSets: input.u8() === 1,
     keepsEmptySets: input.u8() === 1,
   };

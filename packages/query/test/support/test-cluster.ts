@@ -150,7 +150,7 @@ export class TestCluster implements QueryCluster {
     zone = "UTC",
     dialect: DialectName = "ringtide",
   ): Promise<QueryResult> {
-    const { syntax, answers } = DIALECTS[dialect];
+    const { syntax, rules } = DIALECTS[dialect];
     const statement = typeof sql === "string" ? (parse(sql, { precision: "ms", zone, syntax }) as QueryStatement) : sql;
     return await executeQuery(statement, this, {
       now: 1000n,
@@ -159,7 +159,7 @@ export class TestCluster implements QueryCluster {
       signal,
       precision: "ms",
       zone,
-      answers,
+      rules,
       sql: this.givesHints && typeof sql === "string" ? sql : undefined,
       lastNames: this.lastNames,
       takesPoints: this.takesPoints,

@@ -1,6 +1,6 @@
 /* Checks a rule against the schema and the data before CREATE ALERT stores it. */
 import { asRingtideError, hasCode, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
-import { closestName, findMeasurements, type NamedSeries, OWN_ANSWERS } from "@ringtide/query";
+import { closestName, findMeasurements, type NamedSeries, OWN_RULES } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { shortestTtl } from "../continuous/source-ttl.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -51,8 +51,8 @@ export async function checkNewRule(
     if (rule.columns.length > 0)
       await withRuleQuery(parts, rule, run, async (query) => {
         const select = rule.selectAt(at, rule.columns);
-        const answers = { ...OWN_ANSWERS, fixesDepth: true };
-        for await (const hint of hintsOnStoredQuery(query, select, request.sql, answers)) notes.push(hint);
+        const rules = { ...OWN_RULES, fixesDepth: true };
+        for await (const hint of hintsOnStoredQuery(query, select, request.sql, rules)) notes.push(hint);
       });
     notes.push(...(await withRuleQuery(parts, rule, run, (query) => timestampNotes(options, rule, query))));
   } catch (error) {

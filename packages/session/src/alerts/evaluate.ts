@@ -1,10 +1,10 @@
 /* Runs the queries of an alert rule for one window. */
 import { Pacer, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import {
-  type AnswerStyle,
   columnOfConstant,
+  type DialectRules,
   findTagSets,
-  OWN_ANSWERS,
+  OWN_RULES,
   type PartitionedBatch,
   type QueryResult,
   resolveSelectQuotes,
@@ -39,7 +39,7 @@ export interface Evaluation extends Verdicts {
 }
 
 /** The `*` of SILENT must not match the devices below those of ON, and notes would cost requests in every run. */
-const ANSWERS: AnswerStyle = { ...OWN_ANSWERS, fixesDepth: true, hasNotes: false };
+const RULES: DialectRules = { ...OWN_RULES, fixesDepth: true, hasNotes: false };
 
 const INSTANCES_PER_STEP = 4096;
 /** The memory of a pending instance, excluding the characters of its key. */
@@ -126,7 +126,7 @@ class Evaluator {
   }
 
   #open(columns: readonly Expression[]): Promise<QueryResult> {
-    const forms = { answers: ANSWERS, takesSets: true, takesDevices: true, mixesDevices: true };
+    const forms = { rules: RULES, takesSets: true, takesDevices: true, mixesDevices: true };
     return this.#query.open(this.#rule.selectAt(this.#at, columns), forms);
   }
 

@@ -1,5 +1,5 @@
 /* Reads the newest timestamps of a rule's series. SELECT LAST costs the same however long their history is. */
-import { OWN_ANSWERS } from "@ringtide/query";
+import { OWN_RULES } from "@ringtide/query";
 import { callOf, type Expression, nodesOfTarget, type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Column, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
@@ -8,7 +8,7 @@ import type { Rule } from "./definition.ts";
 /** A longer list costs more than the rule's patterns. */
 export const MAX_LISTED_DEVICES = 200;
 
-const ANSWERS = { ...OWN_ANSWERS, fixesDepth: true, hasNotes: false, requiresSeries: false };
+const RULES = { ...OWN_RULES, fixesDepth: true, hasNotes: false, requiresSeries: false };
 
 export interface NewestFilter {
   /** The time range `(after, upTo]`. */
@@ -44,7 +44,7 @@ export async function forEachNewest(
   const bounds = [...boundOf(">", after), ...boundOf("<=", upTo)];
   const where = bounds.length > 1 ? callOf("and", bounds) : bounds[0];
   const from = devices !== undefined && devices.length <= MAX_LISTED_DEVICES ? devices.map(pathOf) : select.from;
-  const { batches } = await query.open({ ...select, from, where }, { answers: ANSWERS });
+  const { batches } = await query.open({ ...select, from, where }, { rules: RULES });
   for await (const { rows, times, columns } of batches)
     for (let row = 0; row < rows; row++)
       visit(deviceOf(valueAt(columns[0] as Column, row) as string), timeAt(times as TimeVector, row));

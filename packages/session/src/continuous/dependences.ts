@@ -45,7 +45,7 @@ export function dependencesOf(
   dialect: Dialect,
 ): readonly Dependence[] {
   if (hasNoTime(body.select)) return [];
-  const mayFillFromOutside = clock === undefined && dialect.answers.fillsFromOutside === "always";
+  const mayFillFromOutside = clock === undefined && dialect.rules.fillsFromOutside === "always";
   return levelsOf(body.select).flatMap((query) => dependencesOfLevel(query, mayFillFromOutside));
 }
 

@@ -278,7 +278,7 @@ export class LookBack {
   async #findsFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
     const { definition } = this.#parts;
     if (select.alignByDevice) return false;
-    return runsByDevice(definition.statement.body.select, definition.dialect.answers) && (await isFleet(query, select));
+    return runsByDevice(definition.statement.body.select, definition.dialect.rules) && (await isFleet(query, select));
   }
 }
 

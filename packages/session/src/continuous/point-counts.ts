@@ -1,10 +1,10 @@
 /* Points have no arrival time. Counting the same range twice shows whether any have arrived in between. */
-import { OWN_ANSWERS, type PartitionedBatch } from "@ringtide/query";
+import { OWN_RULES, type PartitionedBatch } from "@ringtide/query";
 import { callOf, type Expression, type SelectStatement } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
 
-const ANSWERS = { ...OWN_ANSWERS, fixesDepth: true, hasNotes: false, requiresSeries: false };
+const ANSWERS = { ...OWN_RULES, fixesDepth: true, hasNotes: false, requiresSeries: false };
 
 /** `items` name measurements, and `limit` is a number of devices. */
 export type CountedSeries = Pick<SelectStatement, "items" | "from" | "tagCondition" | "limit">;
@@ -36,7 +36,7 @@ export function countSelect(
 
 /** Runs a `countSelect`, and adds up the measurements of each device. */
 export async function countPoints(query: WorkingQuery, select: SelectStatement): Promise<Map<string, number>> {
-  const { batches } = await query.open(select, { answers: ANSWERS, takesDevices: true, mixesDevices: true });
+  const { batches } = await query.open(select, { rules: ANSWERS, takesDevices: true, mixesDevices: true });
   const counts = new Map<string, number>();
   for await (const batch of batches) {
     const { rows, partitions, columns } = batch as PartitionedBatch;

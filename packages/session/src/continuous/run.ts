@@ -1,5 +1,5 @@
 import { hasCode, listed, TICKS_PER_MS } from "@ringtide/common";
-import { type AnswerStyle, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
+import { type DialectRules, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -126,14 +126,14 @@ export async function actAsCreator(
   const request = { ...unlimited, timeoutMs };
   const { principal } = session;
   await guard.requireFor(session, needsToCopy(statement.body), request.sql);
-  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers).statement.select;
+  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.rules).statement.select;
   // These reads need only the times of values, so one device's large integer must not fail them for all devices.
-  const answers: AnswerStyle = { ...dialect.answers, mixedNumbers: "rounded" };
+  const rules: DialectRules = { ...dialect.rules, mixedNumbers: "rounded" };
   const ask: Ask = (given, read) => {
     const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
     return queries.use(asked, (query) =>
-      read({ ...query, open: (one, forms, within) => query.open(one, { answers, ...forms }, within) }, select),
+      read({ ...query, open: (one, forms, within) => query.open(one, { rules, ...forms }, within) }, select),
     );
   };
   return { session, request, ask, wildcardTypes };

@@ -76,19 +76,19 @@ async function hintsOf(
   { queries, guard }: RunParts,
   { session, request, definition }: Trial,
 ): Promise<readonly string[]> {
-  const { answers } = session.dialect;
-  if (!answers.hasNotes) return [];
+  const { rules } = session.dialect;
+  if (!rules.hasNotes) return [];
   const { schedule, grid } = definition;
   const start = grid.floor(schedule.rangeOf(schedule.upTo(schedule.first - 1n)).start);
   const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
-  const select = keepingMissing(skippingOtherTypes(body, answers).statement.select);
-  const mayBeFleet = !select.alignByDevice && runsByDevice(select, answers);
+  const select = keepingMissing(skippingOtherTypes(body, rules).statement.select);
+  const mayBeFleet = !select.alignByDevice && runsByDevice(select, rules);
   const watch = guard.watch(session.principal, select);
   const hints: string[] = [];
   try {
     await queries.use({ session, statement: select, request, now: cluster.time.nowTicks(), watch }, async (query) => {
       const read = mayBeFleet && (await isFleet(query, select)) ? { ...select, alignByDevice: true } : select;
-      for await (const hint of hintsOnStoredQuery(query, read, request.sql, answers)) hints.push(hint);
+      for await (const hint of hintsOnStoredQuery(query, read, request.sql, rules)) hints.push(hint);
     });
   } catch (error) {
     hints.push(`the query could not be checked against recent points: ${asRingtideError(error).message}`);

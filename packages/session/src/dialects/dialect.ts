@@ -1,4 +1,4 @@
-import type { AnswerStyle } from "@ringtide/query";
+import type { DialectRules } from "@ringtide/query";
 import type { Syntax } from "@ringtide/sql";
 
 /** The behavior that a client expects: Ringtide's own, or that of an IoTDB release. */
@@ -8,7 +8,7 @@ export interface Dialect {
   readonly release: string;
   readonly syntax: Syntax;
   readonly writes: WriteStyle;
-  readonly answers: AnswerStyle;
+  readonly rules: DialectRules;
   readonly lists: ListStyle;
 }
 

@@ -1,7 +1,7 @@
 import { DataType } from "@ringtide/tsfile";
 import type { Dialect } from "./dialect.ts";
 import { FUNCTIONS_0_12 } from "./functions.ts";
-import { IOTDB_ANSWERS, IOTDB_LISTS, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
+import { IOTDB_LISTS, IOTDB_RULES, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
 import { inOrderOfNames } from "./name-order.ts";
 import { showAs } from "./shows.ts";
 
@@ -18,8 +18,8 @@ export const IOTDB_0_12: Dialect = {
     hasDisableAlign: true,
   },
   writes: IOTDB_WRITES,
-  answers: {
-    ...IOTDB_ANSWERS,
+  rules: {
+    ...IOTDB_RULES,
     partialNamesInSelectOnly: true,
     selectsBelow: true,
     findsDeepDevices: true,

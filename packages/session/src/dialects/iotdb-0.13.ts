@@ -1,7 +1,7 @@
 import { DataType } from "@ringtide/tsfile";
 import type { Dialect } from "./dialect.ts";
 import { FUNCTIONS_0_13 } from "./functions.ts";
-import { IOTDB_ANSWERS, IOTDB_LISTS, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
+import { IOTDB_LISTS, IOTDB_RULES, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
 import { inOrderOfNames } from "./name-order.ts";
 import { showAs } from "./shows.ts";
 
@@ -17,8 +17,8 @@ export const IOTDB_0_13: Dialect = {
     tracesRows: true,
   },
   writes: IOTDB_WRITES,
-  answers: {
-    ...IOTDB_ANSWERS,
+  rules: {
+    ...IOTDB_RULES,
     fixesDepth: true,
     order: inOrderOfNames,
     ordersLevelsByName: true,

@@ -1,7 +1,7 @@
 import { DataType } from "@ringtide/tsfile";
 import type { Dialect } from "./dialect.ts";
 import { FUNCTIONS_1 } from "./functions.ts";
-import { IOTDB_ANSWERS, IOTDB_LISTS, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
+import { IOTDB_LISTS, IOTDB_RULES, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
 import { inOrderOfNames, inOrderOfTags } from "./name-order.ts";
 import { showAs, TTL } from "./shows.ts";
 
@@ -28,8 +28,8 @@ export const IOTDB_1: Dialect = {
     separatesQueries: false,
     templatesAreStrict: true,
   },
-  answers: {
-    ...IOTDB_ANSWERS,
+  rules: {
+    ...IOTDB_RULES,
     fixesDepth: true,
     namesInShort: true,
     order: inOrderOfNames,

@@ -1,4 +1,4 @@
-import { type AnswerStyle, OWN_ANSWERS } from "@ringtide/query";
+import { type DialectRules, OWN_RULES } from "@ringtide/query";
 import { OWN_SYNTAX, type Syntax } from "@ringtide/sql";
 import type { ListStyle, WriteStyle } from "./dialect.ts";
 
@@ -30,8 +30,8 @@ export const IOTDB_WRITES: WriteStyle = {
   templatesAreStrict: false,
 };
 
-export const IOTDB_ANSWERS: AnswerStyle = {
-  ...OWN_ANSWERS,
+export const IOTDB_RULES: DialectRules = {
+  ...OWN_RULES,
   requiresSeries: false,
   hasNotes: false,
   ignoresNeedlessQuotes: false,

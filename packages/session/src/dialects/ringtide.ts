@@ -1,5 +1,5 @@
 import { VERSION } from "@ringtide/common";
-import { OWN_ANSWERS } from "@ringtide/query";
+import { OWN_RULES } from "@ringtide/query";
 import { OWN_SYNTAX } from "@ringtide/sql";
 import type { Dialect } from "./dialect.ts";
 
@@ -16,6 +16,6 @@ export const RINGTIDE: Dialect = {
     separatesQueries: false,
     templatesAreStrict: false,
   },
-  answers: OWN_ANSWERS,
+  rules: OWN_RULES,
   lists: { isLater: false, version: "version", ttl: "ttl", hasReloadedKeys: true, hasAllNodes: true },
 };

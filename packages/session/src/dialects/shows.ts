@@ -1,6 +1,6 @@
 import {
-  type AnswerStyle,
   constantText,
+  type DialectRules,
   type QueryStatement,
   type ResultColumn,
   type ResultSet,
@@ -36,7 +36,7 @@ interface Shown {
 type Shows = Readonly<Partial<Record<QueryStatement["kind"] | "countByLevel", Shown>>>;
 
 /** Returns a function that converts results to the columns of a release. */
-export function showAs(shows: Shows): NonNullable<AnswerStyle["show"]> {
+export function showAs(shows: Shows): NonNullable<DialectRules["show"]> {
   return (kind, result, ttlMsOf) => {
     const isByLevel = kind === "countTimeseries" && result.columns.length === 2;
     const shown = shows[isByLevel ? "countByLevel" : kind];

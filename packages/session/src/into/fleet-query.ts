@@ -1,7 +1,7 @@
 /* Statements with too many series to list are read device by device. This file decides which can be, and rewrites them. */
 
 import { hasCode, hasWildcard, RingtideError } from "@ringtide/common";
-import { type AnswerStyle, countSeries, type QueryResult, readPaths, resolveSelectQuotes } from "@ringtide/query";
+import { countSeries, type DialectRules, type QueryResult, readPaths, resolveSelectQuotes } from "@ringtide/query";
 import {
   callOf,
   type Expression,
@@ -52,8 +52,8 @@ export async function isFleet(
 }
 
 /** Returns the one INTO item that serves all source devices, or undefined if the statement needs a list of its series. */
-export function fleetItemOf({ select, into }: SelectIntoStatement, answers: AnswerStyle): IntoDevice | undefined {
-  if (!runsByDevice(select, answers)) return undefined;
+export function fleetItemOf({ select, into }: SelectIntoStatement, rules: DialectRules): IntoDevice | undefined {
+  if (!runsByDevice(select, rules)) return undefined;
   const items =
     into.form === "devices"
       ? into.devices
@@ -70,10 +70,10 @@ export function fleetItemOf({ select, into }: SelectIntoStatement, answers: Answ
 }
 
 /** True if the query has ALIGN BY DEVICE, or gives each series the same values with it. */
-export function runsByDevice(select: SelectStatement, answers: AnswerStyle): boolean {
+export function runsByDevice(select: SelectStatement, rules: DialectRules): boolean {
   if (select.orderBy !== undefined || hasKeyedTargets(select)) return false;
   if (select.alignByDevice) return true;
-  if (answers.selectsBelow || answers.findsDeepDevices) return false;
+  if (rules.selectsBelow || rules.findsDeepDevices) return false;
   // These clauses make the rows of one series depend on other series.
   if ((select.groupByLevels ?? select.groupByRows ?? select.having ?? select.withoutNull) !== undefined) return false;
   if (select.limit !== undefined || select.offset > 0 || !testsOnlyTime(select.where)) return false;
@@ -107,7 +107,7 @@ function measurementOf(item: Expression): string | undefined {
 export async function openByDevice(
   query: WorkingQuery,
   select: SelectStatement,
-  answers: AnswerStyle,
+  rules: DialectRules,
   keepsTypes: boolean,
 ): Promise<QueryResult> {
   const byDevice = { ...select, alignByDevice: true };
@@ -116,7 +116,7 @@ export async function openByDevice(
   try {
     return await query.open(byDevice, {
       ...partitionOptions(byDevice),
-      answers: { ...answers, mixesTypes: false, mixedNumbers: "refused" },
+      rules: { ...rules, mixesTypes: false, mixedNumbers: "refused" },
     });
   } catch (error) {
     if (!hasCode(error, "SQL_SEMANTIC")) throw error;

@@ -26,16 +26,16 @@ export interface QueryPaths {
 const MAX_COMBINATIONS = 10_000;
 const ANY_SERIES: Pattern = ["root", "**", "*"];
 
-export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): QueryPaths {
+export function pathsOf(whole: SelectIntoStatement, { rules }: Dialect): QueryPaths {
   const { select, into } = whole;
-  const isDeep = select.alignByDevice && answers.findsDeepDevices;
+  const isDeep = select.alignByDevice && rules.findsDeepDevices;
   const from = select.from.map((path) => (isDeep ? { ...path, text: path.text.replace(/\.\*$/, ".**") } : path));
   const patternsOf = (statement: SelectStatement) =>
     readPaths({ ...statement, from })
       .flatMap(spellingsOf)
       .flatMap((path) => {
         const nodes = nodesOfTarget(path);
-        const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
+        const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !rules.fixesDepth);
         return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
       });
   if (hasKeyedTargets(select)) {

@@ -12,7 +12,7 @@ import {
   splitPath,
   splitSeries,
 } from "@ringtide/common";
-import { type AnswerStyle, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
+import { type DialectRules, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
   callsIn,
   formatTimestamp,
@@ -176,7 +176,7 @@ export class SelectInto {
         };
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       notes.push(...finalNotes.filter((note) => !notes.includes(note)));
-      const takesHints = request.takesHints === true && session.dialect.answers.hasNotes;
+      const takesHints = request.takesHints === true && session.dialect.rules.hasNotes;
       if (takesHints && !outcome.hasTime && points > 0 && hasTimeCondition(statement)) notes.push(TIME_ZERO_HINT);
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
@@ -205,11 +205,11 @@ export class SelectInto {
   ): Promise<IntoOutcome> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
-    const { statement, notes } = skippingOtherTypes(written, session.dialect.answers);
+    const { statement, notes } = skippingOtherTypes(written, session.dialect.rules);
     const { select } = statement;
     // A continuous query and InfluxQL report what they skip or round, and write the rest.
     const isExact = !how.isContinuous && statement.asLines === undefined;
-    const answers: AnswerStyle = { ...session.dialect.answers, mixedNumbers: isExact ? "exact" : "noted" };
+    const rules: DialectRules = { ...session.dialect.rules, mixedNumbers: isExact ? "exact" : "noted" };
     let writer: TargetWriter | undefined;
     const runOf = (query: WorkingQuery, rows: QueryResult): Run => {
       const sources = rows.sources?.();
@@ -234,8 +234,8 @@ export class SelectInto {
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
       const open: WorkingQuery["open"] = (read, forms, within) =>
-        query.open(read, { answers, ...forms, ...hints }, within);
-      const item = fleetItemOf(statement, answers);
+        query.open(read, { rules, ...forms, ...hints }, within);
+      const item = fleetItemOf(statement, rules);
       const writeList = async (): Promise<IntoOutcome> => {
         const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
         const rows = await openForListedTargets(statement, session.dialect, new Pacer(clock), read);
@@ -251,7 +251,7 @@ export class SelectInto {
         }
       // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
       const keepsTypes = !select.alignByDevice && !how.isContinuous;
-      const run = runOf(query, await openByDevice({ ...query, open }, select, answers, keepsTypes));
+      const run = runOf(query, await openByDevice({ ...query, open }, select, rules, keepsTypes));
       return await this.#write(run, await this.#outputOfFleet(run, item));
     };
     const watch = this.#guard.watch(session.principal, select);
@@ -376,8 +376,8 @@ export class SelectInto {
       requireMemory: (bytes) => requireMemory(run, bytes, TOO_MANY_TARGETS),
     });
     const skipsSeries = !select.alignByDevice && (rows.skipNotes ?? []).length > 0;
-    const answers = { ...session.dialect.answers, hasNotes: false };
-    await targets.list(await query.open(deviceListQuery(select, skipsSeries), { mixesDevices: true, answers }));
+    const rules = { ...session.dialect.rules, hasNotes: false };
+    await targets.list(await query.open(deviceListQuery(select, skipsSeries), { mixesDevices: true, rules }));
     const isPositional = !select.alignByDevice && into.form === "devices" && !item.measurements.some(hasPlaceholder);
     if (isPositional && !isContinuous) requireCount(1, targets.sourceCount);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
@@ -499,7 +499,7 @@ async function readsAny(
   sources: ResultSources,
   { session, statement, pacer }: Run,
 ): Promise<boolean> {
-  const depth = session.dialect.answers.fixesDepth ? "!" : "";
+  const depth = session.dialect.rules.fixesDepth ? "!" : "";
   const read = readPaths(statement.select);
   if (read.some((path) => paths.has(path)) || sources.series.some((path) => paths.has(path))) return true;
   // With ALIGN BY DEVICE, aliases in a condition are not resolved here, so assume that any series is read.

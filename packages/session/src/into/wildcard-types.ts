@@ -1,5 +1,5 @@
 import { hasWildcard } from "@ringtide/common";
-import type { AnswerStyle } from "@ringtide/query";
+import type { DialectRules } from "@ringtide/query";
 import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoStatement } from "@ringtide/sql";
 
 /**
@@ -9,7 +9,7 @@ import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoS
  */
 export function skippingOtherTypes(
   statement: SelectIntoStatement,
-  { ranksAnyType }: AnswerStyle,
+  { ranksAnyType }: DialectRules,
 ): { readonly statement: SelectIntoStatement; readonly notes: readonly string[] } {
   const { select, into } = statement;
   const unchanged = { statement, notes: [] };

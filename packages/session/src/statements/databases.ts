@@ -46,7 +46,7 @@ async function changeGroup(
 /** SHOW DATABASES DETAILS repeats the setting, so its user would rely on replicas that do not exist. */
 function warningOnReplicas(wanted: number, { cluster, session }: Execution): string | undefined {
   const { replicas } = cluster.metaState.plan;
-  if (wanted <= replicas || !session.dialect.answers.hasNotes) return undefined;
+  if (wanted <= replicas || !session.dialect.rules.hasNotes) return undefined;
   return `warning: DATA_REPLICATION_FACTOR has no effect: the cluster keeps ${counted(replicas, "replica")} of every database`;
 }
 

@@ -26,7 +26,7 @@ export function alterDevice(
     const isDeviceOnly = wanted.kind === "upsert" && wanted.isDeviceOnly === true;
     const unseenKeys = new Set(wanted.kind === "drop" ? wanted.keys : []);
     let affected = 0;
-    for await (const listed of editor.list(dialect.answers.fixesDepth || isDeviceOnly ? `${path}.*!` : `${path}.**`)) {
+    for await (const listed of editor.list(dialect.rules.fixesDepth || isDeviceOnly ? `${path}.*!` : `${path}.**`)) {
       if (wanted.kind === "drop")
         for (const series of listed) for (const key of droppedKeys(series, wanted)) unseenKeys.delete(key);
       await editor.apply(changesByDevice(listed, ofDevice));

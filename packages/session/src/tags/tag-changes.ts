@@ -1,7 +1,7 @@
 import { type ClusterApi, requireWritable } from "@ringtide/cluster";
 import { asRingtideError, forEachConcurrently, hasCode, Pacer, RingtideError, randomId } from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
-import { executeQuery, OWN_ANSWERS, type QueryStatement } from "@ringtide/query";
+import { executeQuery, OWN_RULES, type QueryStatement } from "@ringtide/query";
 import { valuesIn } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { Need } from "../access/needs.ts";
@@ -104,7 +104,7 @@ export class TagEditor {
 
   /** Streams the series that match the pattern, regardless of the user's privileges and dialect. */
   async *list(pattern: string): AsyncGenerator<readonly ListedSeries[]> {
-    const options = { ...this.#query.options, answers: OWN_ANSWERS, listsSettings: true };
+    const options = { ...this.#query.options, rules: OWN_RULES, listsSettings: true };
     const { batches } = await this.#query.askLeaders((cluster) => executeQuery(showSeries(pattern), cluster, options));
     for await (const { columns } of batches) {
       if (this.#pacer.isDue) await this.#pacer.pace();

@@ -342,7 +342,7 @@ function levelsPlan(
 /** ALIGN BY TAGS: all devices have the same columns, and only windows with points have a row. */
 async function selectSets(context: ReplicaContext, operation: SetsOperation): Promise<Selection> {
   const { fragment, pacer } = context;
-  const { items, windows, mostRows = UNLIMITED } = operation;
+  const { items, windows, maxRows = UNLIMITED } = operation;
   const together = items.find(({ name }) => name !== undefined && needsAllPoints(name));
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `replicas cannot merge ${together.name} by tag set`);
@@ -391,13 +391,13 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
   };
   const isLast =
     partialsOf === undefined
-      ? fragment.descending && mostRows === 1
+      ? fragment.descending && maxRows === 1
       : windows === undefined && items.every(({ name }) => name === "last_value" || name === "max_time");
   const plan: ReplicaPlan = {
     list,
     shapeOf,
     aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: false, pivot: undefined },
-    maxPartitionRows: mostRows,
+    maxPartitionRows: maxRows,
     maxRows: UNLIMITED,
     needsOnlyLast: isLast && fragment.predicate === undefined && fragment.held === undefined,
   };
