@@ -1,6 +1,6 @@
 /* Points that a query reports in a note, such as the readings of a meter that it has ignored. */
 
-/** One such point. `coordinator/warnings.ts` has the note for each kind. */
+/** One such point. `advice/warnings.ts` has the note for each kind. */
 export interface Finding {
   readonly kind: string;
   readonly device: string;

@@ -1,4 +1,5 @@
 export type { TimeRange } from "@ringtide/engine";
+export { MISSING_CONSUMPTION } from "./advice/meter-notes.ts";
 export {
   type DialectRules,
   OWN_RULES,
@@ -13,17 +14,14 @@ export {
   type SourcedColumn,
   type TagValues,
 } from "./api.ts";
+export { countSeries } from "./bind/mixed-types.ts";
+export { resolveSelectQuotes } from "./bind/quoted-names.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
-export { findTagSets } from "./coordinator/execute.ts";
 export { findDeletedSeries, type MatchedSeries } from "./coordinator/explain-deletion.ts";
-export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
-export { MISSING_CONSUMPTION } from "./coordinator/meter-notes.ts";
-export { countSeries } from "./coordinator/mixed-types.ts";
+export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/missing-paths.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
-export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
-export { resolveSelectQuotes } from "./coordinator/quoted-names.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
@@ -39,6 +37,7 @@ export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { runFragment } from "./replica/run.ts";
+export { executeQuery, findTagSets } from "./select.ts";
 export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
 export {
   type FieldSeries,

@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { parse, type SelectStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { prepareSelect } from "../src/coordinator/prepare.ts";
+import { prepareSelect } from "../src/bind/prepare.ts";
 import { QueryRun } from "../src/coordinator/reply.ts";
 import type { Step } from "../src/model.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";

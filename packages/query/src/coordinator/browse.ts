@@ -4,7 +4,7 @@ import type { Operation } from "../model.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
 import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { noteNothing } from "./notes.ts";
+import { noteNothing } from "./missing-paths.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { tagKeysBelow } from "./tag-lists.ts";
 

@@ -16,7 +16,7 @@ import { timeRangesOf } from "../plan/time-ranges.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { requiredTagKeys, tagKeysIn } from "./deletion-keys.ts";
 import { batchRows } from "./keyed-rows.ts";
-import { closestName, hintOnKeys } from "./notes.ts";
+import { closestName, hintOnKeys } from "./missing-paths.ts";
 import { closingBatches, plainFragment, QueryRun, showResult } from "./reply.ts";
 import { openTagLists, tagKeysBelow } from "./tag-lists.ts";
 

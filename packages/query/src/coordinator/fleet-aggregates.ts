@@ -54,7 +54,7 @@ import { COLUMN_BYTES, checkFound, findSeries, type MatchedSeries, skipKey } fro
 import { type TagSet, valuesOfSet } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { readSets } from "./merge-sets.ts";
-import { noteGroupedKeys, noteSelected } from "./notes.ts";
+import type { StepObserver } from "./observer.ts";
 import { plainFragment, type QueryRun } from "./reply.ts";
 
 /* Runs GROUP BY TAGS, and aggregates of expressions by level, without a column per host. See `plan/streaming.ts`. */
@@ -70,14 +70,15 @@ export async function streamFleet(
   query: QueryRun,
   plan: RowsPlan,
   streaming: Streaming,
+  observer: StepObserver,
   runPlan: RunPlan,
 ): Promise<FoundRows | undefined> {
   if (streaming.of === "tag sets") {
     const streams = await query.followUp((run) => hasManyGroups(run, plan, streaming));
-    return streams ? await readTagGroups(query, plan, streaming.lastStep) : undefined;
+    return streams ? await readTagGroups(query, plan, streaming.lastStep, observer) : undefined;
   }
   const streams = await query.followUp((run) => hasManySeries(run, plan, streaming));
-  return streams ? await readLevels(query, plan, streaming.compute, streaming.lastStep, runPlan) : undefined;
+  return streams ? await readLevels(query, plan, streaming.compute, streaming.lastStep, observer, runPlan) : undefined;
 }
 
 async function hasManySeries(
@@ -144,6 +145,7 @@ async function readLevels(
   plan: RowsPlan,
   compute: ComputeStep,
   step: AggregateLevelsStep,
+  observer: StepObserver,
   runPlan: RunPlan,
 ): Promise<FoundRows> {
   const { source } = plan;
@@ -158,7 +160,8 @@ async function readLevels(
   const series = levels.namedSeries();
   const found = findSeries(source, [series]);
   checkFound(source, found);
-  if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
+  if (plan.steps.some(({ kind }) => kind === "notes"))
+    await observer.beforeStep(noRows(), { kind: "notes" }, { query, source, found });
   const { budget, pacer, notes, findings } = query;
   const run = {
     source,
@@ -311,11 +314,17 @@ const PASS_ADVICE = "use ALIGN BY TAGS, or select fewer measurements";
 const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, maxRows: 0 };
 
 /** Lists the tag groups and derives the columns. The aggregates are read when the rows are. */
-async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): Promise<FoundRows | undefined> {
+async function readTagGroups(
+  query: QueryRun,
+  plan: RowsPlan,
+  step: TagsStep,
+  observer: StepObserver,
+): Promise<FoundRows | undefined> {
   const { source } = plan;
   const { found, batches } = await openSets(query, plan, ONLY_SETS);
   checkFound(source, found);
-  if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
+  if (plan.steps.some(({ kind }) => kind === "notes"))
+    await observer.beforeStep(noRows(), { kind: "notes" }, { query, source, found });
   const hasWildcards = source.items.some(({ text }) => hasWildcard(text));
   const firsts = hasWildcards ? await query.followUp((run) => firstSeries(run, source)) : [];
   const columns = new TagColumns(step);
@@ -349,7 +358,11 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
       return undefined;
     }
   const examples = step.keys.map((_, at) => groups.find(({ values }) => values[at] !== null)?.values[at]);
-  await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
+  await observer.beforeStep(noRows(), step, {
+    query,
+    source,
+    found: [[{ ...series, tags: JSON.stringify(examples) }]],
+  });
   const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.rules), columns.aggregates);
   const rows = { columns: columns.finish(), batches: passes.batches() };
   const seconds = plan.steps.find((one) => one.kind === "seconds");

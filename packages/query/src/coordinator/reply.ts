@@ -13,7 +13,6 @@ import {
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
-import type { DecreaseObserver } from "./decreases.ts";
 import { GroupStream, type StreamingRun } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
@@ -91,8 +90,6 @@ export class QueryRun {
   /** Hints for the user, returned with the result. */
   readonly notes: string[] = [];
   readonly findings: Findings = new Findings();
-  /** Set if the statement may get a hint about counters. */
-  decreases: DecreaseObserver | undefined;
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;
   readonly #replies: GroupReply[] = [];

@@ -23,7 +23,7 @@ import { browse, hasRows } from "./browse.ts";
 import { explainDeletion } from "./explain-deletion.ts";
 import { batchRows, type KeyedRow, limitKeys, mergeByKey, rowsOf } from "./keyed-rows.ts";
 import { mergePaths } from "./merge-paths.ts";
-import { noteUnknownKey } from "./notes.ts";
+import { noteUnknownKey } from "./missing-paths.ts";
 import { closingBatches, type GroupReply, plainFragment, type QueryRun, showResult } from "./reply.ts";
 import { summary } from "./summary.ts";
 import { openTagLists } from "./tag-lists.ts";

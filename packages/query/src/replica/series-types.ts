@@ -1,4 +1,4 @@
-/* The replica's part in skipping series of unsuitable types. See `coordinator/mixed-types.ts`. */
+/* The replica's part in skipping series of unsuitable types. See `bind/mixed-types.ts`. */
 
 import type { ResolvedSeries } from "../model.ts";
 import { compilePacedPredicate } from "../operators/filter.ts";

@@ -3,7 +3,10 @@
  * schema, or from the points that operators report while the query runs.
  */
 
-import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
+import { quotedNode, withoutNeedlessQuotes } from "@ringtide/common";
+import { formatTimestamp, levelsOf, type SelectStatement } from "@ringtide/sql";
+import { adviceOnQuotedText, doubleQuotedTexts } from "../bind/quoted-names.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { notesOnRounding } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
@@ -18,8 +21,6 @@ import {
   readingsAfterExpiry,
   warningOnSteps,
 } from "./meter-notes.ts";
-import { hintOnQuotedText } from "./quoted-names.ts";
-import type { QueryRun } from "./reply.ts";
 
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
@@ -42,6 +43,23 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
     if (hint !== undefined) hints.push(hint);
   }
   return hints;
+}
+
+function hintOnQuotedText({ run, select, probes }: CheckedSelect): Promise<string | undefined> | undefined {
+  const texts = doubleQuotedTexts(select, run.options);
+  if (texts.length === 0) return undefined;
+  const levels = levelsOf(select);
+  const { from } = levels.at(-1) as SelectStatement;
+  const find = async (): Promise<string | undefined> => {
+    for (const text of texts) {
+      const paths = from.map((path) => `${path.text}.${quotedNode(text)}`);
+      const isAlias = levels[1]?.items.some(({ alias }) => alias === text) === true;
+      if (isAlias || (await probes.hasSeries([...new Set([...paths, ...paths.map(withoutNeedlessQuotes)])])))
+        return `${adviceOnQuotedText(text)}. For the text, use single quotes`;
+    }
+    return undefined;
+  };
+  return find();
 }
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */

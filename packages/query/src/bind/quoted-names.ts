@@ -15,12 +15,12 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
+import { someSeries } from "../coordinator/missing-paths.ts";
+import { QueryRun } from "../coordinator/reply.ts";
 import { patternsOfPath } from "../plan/select.ts";
 import { isTypeError } from "../plan/type-choice.ts";
-import { type CheckedSelect, measurementsIn, namesOf } from "./hint-probes.ts";
 import { seriesByPattern } from "./mixed-types.ts";
-import { someSeries } from "./notes.ts";
-import { QueryRun } from "./reply.ts";
+import { measurementsIn, namesOf } from "./names.ts";
 
 /** Each text costs a request. */
 const MAX_CHECKED_TEXTS = 3;
@@ -95,7 +95,7 @@ function unquoted(path: PathText): PathText {
 }
 
 /** Returns the text constants of a query that the user wrote in double quotes. */
-function doubleQuotedTexts(select: SelectStatement, { sql = "" }: QueryOptions): readonly string[] {
+export function doubleQuotedTexts(select: SelectStatement, { sql = "" }: QueryOptions): readonly string[] {
   if (!sql.includes('"')) return [];
   const texts = expressionsOf(select)
     .flatMap(callsIn)
@@ -108,25 +108,8 @@ function doubleQuotedTexts(select: SelectStatement, { sql = "" }: QueryOptions):
     .filter((text) => sql.includes(quotedNode(text)) && !sql.includes(`'${text}'`));
 }
 
-function adviceOn(text: string): string {
+export function adviceOnQuotedText(text: string): string {
   return `${quotedNode(text)} was read as a text: for the series of that name, write \`${text.replaceAll("`", "``")}\``;
-}
-
-export function hintOnQuotedText({ run, select, probes }: CheckedSelect): Promise<string | undefined> | undefined {
-  const texts = doubleQuotedTexts(select, run.options);
-  if (texts.length === 0) return undefined;
-  const levels = levelsOf(select);
-  const { from } = levels.at(-1) as SelectStatement;
-  const find = async (): Promise<string | undefined> => {
-    for (const text of texts) {
-      const paths = from.map((path) => `${path.text}.${quotedNode(text)}`);
-      const isAlias = levels[1]?.items.some(({ alias }) => alias === text) === true;
-      if (isAlias || (await probes.hasSeries([...new Set([...paths, ...paths.map(withoutNeedlessQuotes)])])))
-        return `${adviceOn(text)}. For the text, use single quotes`;
-    }
-    return undefined;
-  };
-  return find();
 }
 
 /** Adds advice to an error about types that a double-quoted text may have caused. Replicas may raise it with the rows. */
@@ -140,7 +123,7 @@ export function explainingQuotedTexts(
   const explain = (error: unknown): never => {
     if (!(error instanceof RingtideError) || !isTypeError(error)) throw error;
     const { code, message, details } = error;
-    throw new RingtideError(code, [message, ...texts.map(adviceOn)].join(". "), { details, cause: error });
+    throw new RingtideError(code, [message, ...texts.map(adviceOnQuotedText)].join(". "), { details, cause: error });
   };
   return result.then((rows) => {
     const batches = rows.batches[Symbol.asyncIterator]();

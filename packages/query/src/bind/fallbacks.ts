@@ -2,41 +2,54 @@ import { asRingtideError, hasCode, MAX_PATH_LENGTH, PathPattern } from "@ringtid
 import type { SelectStatement } from "@ringtide/sql";
 import { isTimeName } from "@ringtide/sql";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "../api.ts";
+import { plainFragment, QueryRun } from "../coordinator/reply.ts";
 import { readPaths } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact } from "../series.ts";
 import { withoutBuiltInItems } from "./built-in-columns.ts";
-import { executeQuery } from "./execute.ts";
 import { withMixedTypes } from "./mixed-types.ts";
 import { explainingQuotedTexts, hasNeedlessQuotes, resolveQuotes } from "./quoted-names.ts";
-import { plainFragment, QueryRun } from "./reply.ts";
 
 /*
  * Two features of IoTDB 0.12 are expensive, because they need all groups or all rows. Whether a query uses them depends
  * on the schema, so it first runs as for other clients, and is rerun only if that was not enough.
  */
 
-/** Like `executeQuery`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the dialect. */
+/** Runs a statement once. */
+type Execute = (statement: QueryStatement, cluster: QueryCluster, options: QueryOptions) => Promise<QueryResult>;
+
+/** Like `execute`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the dialect. */
 export function executeWithFallbacks(
   statement: QueryStatement,
   cluster: QueryCluster,
   options: QueryOptions,
+  execute: Execute,
 ): Promise<QueryResult> {
   const result = hasNeedlessQuotes(statement, options)
-    ? resolveQuotes(statement, cluster, options).then((resolved) => withTimeItems(resolved, cluster, options))
-    : withTimeItems(statement, cluster, options);
+    ? resolveQuotes(statement, cluster, options).then((resolved) => withTimeItems(resolved, cluster, options, execute))
+    : withTimeItems(statement, cluster, options, execute);
   return statement.kind === "select" ? explainingQuotedTexts(result, statement, options) : result;
 }
 
-function withTimeItems(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
-  const result = executeStatement(statement, cluster, options);
+function withTimeItems(
+  statement: QueryStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+  execute: Execute,
+): Promise<QueryResult> {
+  const result = executeStatement(statement, cluster, options, execute);
   const select = statement.kind === "explain" ? statement.select : statement;
   if (select.kind !== "select" || !select.items.some(({ expression }) => isTimeName(expression))) return result;
   // In `SELECT time, s1`, a series of that name takes precedence over the time of the row.
   return result.catch((error: unknown) => {
     const rest = withoutBuiltInItems(select, isTimeName);
     if (!hasCode(error, "PATH_NOT_FOUND") || rest === undefined || !lacksTimeSeries(error)) throw error;
-    return executeStatement(statement.kind === "explain" ? { ...statement, select: rest } : rest, cluster, options);
+    return executeStatement(
+      statement.kind === "explain" ? { ...statement, select: rest } : rest,
+      cluster,
+      options,
+      execute,
+    );
   });
 }
 
@@ -48,31 +61,44 @@ function executeStatement(
   statement: QueryStatement,
   cluster: QueryCluster,
   options: QueryOptions,
+  execute: Execute,
 ): Promise<QueryResult> {
   if (statement.kind === "explain")
     return withMixedTypes(statement.select, cluster, options, (select) =>
-      executeQuery({ ...statement, select }, cluster, options),
+      execute({ ...statement, select }, cluster, options),
     );
-  if (statement.kind !== "select") return executeQuery(statement, cluster, options);
-  return withMixedTypes(statement, cluster, options, (select) => executeSelect(select, cluster, options));
+  if (statement.kind !== "select") return execute(statement, cluster, options);
+  return withMixedTypes(statement, cluster, options, (select) => executeSelect(select, cluster, options, execute));
 }
 
-function executeSelect(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
-  if (innermostOf(statement).alignByTags !== undefined) return executeQuery(statement, cluster, options);
+function executeSelect(
+  statement: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+  execute: Execute,
+): Promise<QueryResult> {
+  if (innermostOf(statement).alignByTags !== undefined) return execute(statement, cluster, options);
   const selectsBelow = options.rules?.selectsBelow === true && !statement.alignByDevice;
-  return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
+  return selectsBelow
+    ? withParentPaths(statement, cluster, options, execute)
+    : withAnyType(statement, cluster, options, execute);
 }
 
 /** Replicas reject `min_value` and `max_value` of TEXT and BOOLEAN, so the coordinator computes them from rows. */
-function withAnyType(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
-  const result = executeQuery(statement, cluster, options);
+function withAnyType(
+  statement: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+  execute: Execute,
+): Promise<QueryResult> {
+  const result = execute(statement, cluster, options);
   if (options.rules?.ranksAnyType !== true) return result;
   return result.catch((error: unknown) => {
     const ranks = statement.items.some(
       ({ expression }) => expression.kind === "call" && ["min_value", "max_value"].includes(expression.function),
     );
     if (!ranks || !hasCode(error, "SQL_SEMANTIC")) throw error;
-    return executeQuery(statement, cluster, { ...options, computesHere: true });
+    return execute(statement, cluster, { ...options, computesHere: true });
   });
 }
 
@@ -85,15 +111,17 @@ async function withParentPaths(
   statement: SelectStatement,
   cluster: QueryCluster,
   options: QueryOptions,
+  execute: Execute,
 ): Promise<QueryResult> {
-  const run = (parentPaths: ReadonlySet<string>) => withAnyType(statement, cluster, { ...options, parentPaths });
+  const run = (parentPaths: ReadonlySet<string>) =>
+    withAnyType(statement, cluster, { ...options, parentPaths }, execute);
   const exact = readPaths(statement).filter(isExact);
   // SLIMIT hides which paths had no match.
   if (statement.columnLimit !== undefined || statement.columnOffset !== undefined)
     return await run(await parentsAmong(exact, cluster, options));
   let first: QueryResult;
   try {
-    first = await withAnyType(statement, cluster, options);
+    first = await withAnyType(statement, cluster, options, execute);
   } catch (error) {
     const parents = hasCode(error, "PATH_NOT_FOUND") ? await parentsAmong(exact, cluster, options) : undefined;
     if (parents === undefined || parents.size === 0) throw error;

@@ -11,6 +11,7 @@ import {
   type PathText,
   type SelectStatement,
 } from "@ringtide/sql";
+import { measurementsIn, namesOf } from "../bind/names.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
@@ -18,7 +19,7 @@ import { filtersDevices } from "../plan/held.ts";
 import { columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { patternsOfPath } from "../plan/select.ts";
-import { type CheckedSelect, measurementsIn, namesOf, sampleOf } from "./hint-probes.ts";
+import { type CheckedSelect, sampleOf } from "./hint-probes.ts";
 
 /** Bounds the work for a generated statement, whose patterns are each compared with each series. */
 const MAX_NAMES = 8;

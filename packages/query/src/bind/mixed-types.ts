@@ -3,6 +3,8 @@ import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, typeName } from "@ringtide/tsfile";
 import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
+import { NO_SERIES, withShortPaths } from "../coordinator/missing-paths.ts";
+import { plainFragment, QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { OTHER_TYPE_REASON } from "../operators/common-type.ts";
@@ -19,8 +21,6 @@ import {
 } from "../plan/type-choice.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact, skipKey } from "../series.ts";
-import { NO_SERIES, withShortPaths } from "./notes.ts";
-import { plainFragment, QueryRun } from "./reply.ts";
 
 /*
  * One sender can give its series another type than the rest of a fleet has. A query that fails on types therefore asks

@@ -5,10 +5,11 @@
 
 import { callsIn, type Expression, type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { columnAt, isPresent, rowNumbers, type Value, valueAt } from "@ringtide/tsfile";
+import { measurementsIn } from "../bind/names.ts";
 import { isSingleName } from "../expressions/held.ts";
 import { usesHeldValues } from "../plan/held.ts";
 import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
-import { type CheckedSelect, measurementsIn, sampleOf, withLocf } from "./hint-probes.ts";
+import { type CheckedSelect, sampleOf, withLocf } from "./hint-probes.ts";
 
 const EQUALITIES: readonly string[] = ["=", "!=", "in", "not in"];
 /** A text with more values is a message or an identifier. */

@@ -1,10 +1,13 @@
 /* Observes the input of `non_negative_difference` and similar functions, so that a reset is found without a request. */
 import { type Call, callsIn, type Expression } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, isPresent } from "@ringtide/tsfile";
+import type { ObservedPlan, StepObserver } from "../coordinator/observer.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { doublesOf } from "../functions/numbers.ts";
-import type { ComputeStep, RowColumn, Rows } from "../model.ts";
+import type { ComputeStep, RowColumn, Rows, Step } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
+import { NOTES_OBSERVER } from "./observer.ts";
 
 /** Returns the calls that are commonly applied to counters. */
 export function counterCallsIn(expression: Expression): readonly Call[] {
@@ -26,12 +29,23 @@ export interface Changes {
   previous: number;
 }
 
-export class DecreaseObserver {
+/** Adds to `NOTES_OBSERVER`. It ignores the further queries that a step such as FILL runs. */
+export class DecreaseObserver implements StepObserver {
   readonly changes: Changes[] = [];
+  readonly operandsOf: StepObserver["operandsOf"] = NOTES_OBSERVER.operandsOf;
+  readonly #run: QueryRun;
   #isActive = true;
 
-  /** Returns the same rows. */
-  observe(rows: Rows, { items, descending = false }: ComputeStep): Rows {
+  constructor(run: QueryRun) {
+    this.#run = run;
+  }
+
+  beforeStep(rows: Rows, step: Step, plan: ObservedPlan): Rows | Promise<Rows> {
+    const input = step.kind === "compute" && plan.query === this.#run ? this.#observe(rows, step) : rows;
+    return NOTES_OBSERVER.beforeStep(input, step, plan);
+  }
+
+  #observe(rows: Rows, { items, descending = false }: ComputeStep): Rows {
     const calls = new Map<number | undefined, Call>();
     for (const { expression, operands } of items) {
       const inputs: readonly Expression[] = operandsIn(expression);

@@ -13,6 +13,8 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
+import type { RunPlan } from "../coordinator/fill.ts";
+import { plainFragment, QueryRun } from "../coordinator/reply.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import type { Plan, ResolvedSeries, Rows } from "../model.ts";
 import { checkColumnOffset } from "../operators/columns.ts";
@@ -38,8 +40,6 @@ import { windowsOf } from "../plan/windows.ts";
 import { ALL_TIMES, earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { checkFound, findSeries } from "../series.ts";
 import { resolveBuiltInColumns } from "./built-in-columns.ts";
-import type { RunPlan } from "./fill.ts";
-import { plainFragment, QueryRun } from "./reply.ts";
 
 /* Some plans depend on the data or the schema. This file runs the preliminary queries, and then calls the planners. */
 

@@ -1,34 +1,22 @@
-import { editDistance, PathPattern, splitPath } from "@ringtide/common";
+import { PathPattern } from "@ringtide/common";
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
+import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
+import { addNote, hintOnKeys, NO_SERIES, noteOn, someSeries } from "../coordinator/missing-paths.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
+import { tagKeysBelow } from "../coordinator/tag-lists.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
 import { partitioned } from "../partitions.ts";
 import { replicaKeyOf } from "../plan/keys.ts";
 import { leafSeries } from "../plan/range.ts";
-import { ALL_TIMES } from "../ranges.ts";
-import { computationIn, type MatchedSeries, missingNames } from "../series.ts";
+import { type MatchedSeries, missingNames } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
-import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
-import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
-
-/** The prefix of every note about an unmatched path. Notes are plain strings, so callers recognize these by it. */
-export const NO_SERIES = "no series";
 
 const MAX_NOTES = 3;
 /** The maximum number of names to check with one request each. */
 const MAX_NAMES = 8;
 /** A query with more patterns is not checked for series without tags. */
 const MAX_PATTERNS = 256;
-/** How many series each group lists as candidates for a name that was not found. */
-const SERIES_A_GROUP = 512;
-/** The maximum number of path nodes to examine. */
-const MAX_NODES = 16;
-
-/** Shortens the long paths in a note, so that its reason is still there when the note is truncated. */
-export function withShortPaths(note: string): string {
-  return note.replace(/\S{164,}/g, (path) => `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed());
-}
 
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
 export async function noteSelected(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
@@ -166,98 +154,6 @@ async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: rea
   for (const path of from) for (const key of await tagKeysBelow(run, path)) known.add(key);
   const hint = hintOnKeys(known, keys);
   if (hint !== undefined) addNote(run, `series of ${from.join(", ")}: ${hint}`);
-}
-
-/** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */
-export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly string[]): Promise<void> {
-  const hint = hintOnKeys(await tagKeysBelow(run, path), keys);
-  if (hint !== undefined) addNote(run, `${NO_SERIES} found below ${path}: ${hint}`);
-}
-
-/** Names the first of the keys that is not among the path's `known` keys, and suggests a correction. */
-export function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string | undefined {
-  if (known.size === 0) return "the path has no series with tags";
-  const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
-  const meant = closestName(unknown, known);
-  if (unknown === undefined) return undefined;
-  return `none has a tag ${unknown || "''"}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
-}
-
-function addNote(run: QueryRun, note: string | undefined): void {
-  if (note !== undefined && !run.notes.includes(note)) run.notes.push(note);
-}
-
-/** Adds a note if no group has a result for a SHOW or COUNT path. It only peeks, so no rows are consumed. */
-export async function noteNothing(run: QueryRun, path: string, replies: readonly GroupReply[]): Promise<void> {
-  if (!run.rules.hasNotes) return;
-  const first = await Promise.all(replies.map((reply) => reply.peekRows()));
-  if (first.every((rows) => rows === undefined)) addNote(run, await noteOn(run, new PathPattern(path)));
-}
-
-/** Returns a note that names the first missing node and suggests a correction, or undefined if the path exists. */
-async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
-  const { nodes, exactPrefix } = pattern;
-  const exact = exactPrefix.slice(0, MAX_NODES);
-  // All databases matter only if the first name is wrong.
-  const near = run.cluster.storageGroups(exact.slice(0, 2).join(".") || "root");
-  const groups = near.length > 0 ? near : run.cluster.storageGroups();
-  const around = [...(await seriesAround(run, exact)), ...groups.map(splitPath)];
-  const depth = Math.max(1, ...around.map((path) => agreeing(nodes, path)));
-  const isBelow = depth < exact.length;
-  if (depth === nodes.length && pattern.isExact) return undefined;
-  const name = isBelow ? exact.slice(0, depth + 1).join(".") : pattern.text;
-  const there = new Set(around.flatMap((path) => (agreeing(nodes, path) === depth ? (path[depth] ?? []) : [])));
-  const computed = isBelow ? undefined : computationIn(name);
-  if (computed?.split(" ").every((part) => /^(?:\W|\d+$)/.test(part) || there.has(part)))
-    return `${NO_SERIES} match ${name}, did you mean ${computed}?`;
-  const meant = closestName(nodes[depth], there);
-  const better = meant === undefined ? undefined : nodes.with(depth, meant).slice(0, isBelow ? depth + 1 : undefined);
-  const hint = better === undefined ? "" : `, did you mean ${better.join(".")}?`;
-  const note = `${NO_SERIES} ${isBelow ? "below" : "match"} ${name}${hint}`;
-  return computed === undefined ? note : `${note}${better === undefined ? "." : ""} To compute, write ${computed}`;
-}
-
-/** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */
-function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[][]> {
-  const above = exact.map((_, at) => exact.slice(0, exact.length - at).join("."));
-  return someSeries(run, above.length === 0 ? ["root"] : above, SERIES_A_GROUP);
-}
-
-/** Returns up to `limit` matching series of each group, split into nodes. */
-export async function someSeries(
-  run: QueryRun,
-  patterns: readonly string[],
-  limit: number,
-  groups = run.cluster.groupsOf([new PathPattern("root.**")]),
-): Promise<string[][]> {
-  const operation = { kind: "listSeries", limit } as const;
-  const replies = run.openAll([...new Set(groups)], plainFragment(run, { patterns, range: ALL_TIMES }, operation));
-  const paths: string[][] = [];
-  for (const reply of replies)
-    for await (const { columns } of reply.batches())
-      for (const path of columns[0] === undefined ? [] : valuesIn(columns[0])) paths.push(splitPath(String(path)));
-  return paths;
-}
-
-/** Counts the leading nodes in which the path matches the pattern. `**` ends the comparison. */
-function agreeing(pattern: readonly string[], path: readonly string[]): number {
-  const end = pattern.findIndex(
-    (node, at) => node === "**" || (node !== "*" && node !== path[at]) || at >= path.length,
-  );
-  return end < 0 ? pattern.length : end;
-}
-
-/** Returns the name that was probably meant. Up to a third of the characters may differ. */
-export function closestName(written: string | undefined, names: ReadonlySet<string>): string | undefined {
-  if (written === undefined || written === "*" || written === "**") return undefined;
-  let best: string | undefined;
-  let bestDistance = Math.max(1, Math.floor(written.length / 3)) + 1;
-  for (const name of names) {
-    // Break ties in favor of a name that starts with what was written.
-    const distance = editDistance(written, name) - (name.startsWith(written) ? 0.5 : 0);
-    if (distance < bestDistance) [best, bestDistance] = [name, distance];
-  }
-  return best;
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { callsIn, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, isPresent, timeAt } from "@ringtide/tsfile";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { splitLastNode } from "../expressions/held.ts";
 import type { Findings } from "../findings.ts";
 import type { ComputedItem, ComputeStep, Step } from "../model.ts";
@@ -9,7 +10,6 @@ import type { ComputedColumn, InputObserver } from "../operators/compute.ts";
 import { partitioned } from "../partitions.ts";
 import type { FindingSummary } from "./hint-probes.ts";
 import { adviceOnSums, DIFFERENT_TIMES, HOLD_ONE_OPERAND, isAdditive } from "./operand-advice.ts";
-import type { QueryRun } from "./reply.ts";
 
 /** A total lacks an amount as soon as one row is incomplete. */
 export const SKIPPED_AMOUNT = "skipped amount";

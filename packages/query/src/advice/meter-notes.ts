@@ -3,11 +3,11 @@
 import { nearestTtlFinder } from "@ringtide/common";
 import { type Call, callsIn, expressionsOf, levelsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { DEFECTS } from "../operators/meters/rules.ts";
 import { timeRangeOf } from "../plan/select.ts";
 import { type FindingSummary, suggest } from "./hint-probes.ts";
-import type { QueryRun } from "./reply.ts";
 
 export function noteOnDefects({ select, findings, example, place }: FindingSummary): string {
   const counts = DEFECTS.map(() => 0);

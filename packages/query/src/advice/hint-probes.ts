@@ -12,16 +12,17 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
+import { prepareSelect } from "../bind/prepare.ts";
 import { batchBytes } from "../columns.ts";
+import type { RunPlan } from "../coordinator/fill.ts";
+import { someSeries } from "../coordinator/missing-paths.ts";
+import { QueryRun } from "../coordinator/reply.ts";
 import type { Finding } from "../findings.ts";
 import type { Plan, RowColumn, Rows } from "../model.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { withinRange } from "../plan/range.ts";
 import { readPaths } from "../plan/select.ts";
-import type { RunPlan } from "./fill.ts";
-import { noteMeasurements, someSeries } from "./notes.ts";
-import { prepareSelect } from "./prepare.ts";
-import { QueryRun } from "./reply.ts";
+import { noteMeasurements } from "./notes.ts";
 
 /** A suggestion repeats the statement, and must fit into an HTTP header. */
 const MAX_STATEMENT_LENGTH = 1500;
@@ -240,14 +241,6 @@ export function textAt({ options: { sql = "" } }: QueryRun, place: Place): strin
 
 function sliceOf(sql: string, { offset, length }: Place): string {
   return sql.slice(offset, offset + length);
-}
-
-export function measurementsIn(expression: Expression | undefined): readonly PathText[] {
-  return seriesIn(expression).filter(({ isTag }) => isTag !== true);
-}
-
-export function namesOf(paths: readonly PathText[]): readonly string[] {
-  return [...new Set(paths.map(({ text }) => text))];
 }
 
 export interface Suggestion {

@@ -2,11 +2,11 @@
 
 import { type Call, callsIn, expressionsOf, type SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, DataType, isPresent, timeAt } from "@ringtide/tsfile";
+import type { QueryRun } from "../coordinator/reply.ts";
 import type { Findings } from "../findings.ts";
 import type { AggregateStep, Rows } from "../model.ts";
 import { mapKeepingEmpty, partitioned, startOf } from "../partitions.ts";
 import { type CheckedSelect, type Edit, suggest, textAt } from "./hint-probes.ts";
-import type { QueryRun } from "./reply.ts";
 
 /** The finding for the second row of a run. Without one, both ways to count agree. */
 export const LONG_RUN = "long run";

@@ -1,10 +1,10 @@
 /* In `SELECT time, device, s1`, a series of such a name takes precedence, so the parser cannot resolve these items. */
 
 import { callOf, type Expression, isTimeName, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { someSeries } from "../coordinator/missing-paths.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { keyNamedBy } from "../plan/keys.ts";
 import { semantic } from "../plan/select.ts";
-import { someSeries } from "./notes.ts";
-import type { QueryRun } from "./reply.ts";
 
 /** Resolves the items of a subquery. As columns of nulls, they would hide its device and tags from the outer query. */
 export async function resolveBuiltInColumns(run: QueryRun, select: SelectStatement): Promise<SelectStatement> {

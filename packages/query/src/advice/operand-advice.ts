@@ -13,10 +13,11 @@ import {
   type SelectStatement,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { measurementsIn, namesOf } from "../bind/names.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { joinsRows } from "../expressions/operands.ts";
 import { timeRangeOf } from "../plan/select.ts";
-import { type CheckedSelect, type Edit, measurementsIn, namesOf, suggest, textAt, withLocf } from "./hint-probes.ts";
-import type { QueryRun } from "./reply.ts";
+import { type CheckedSelect, type Edit, suggest, textAt, withLocf } from "./hint-probes.ts";
 
 /** The aggregates whose result does not change if a row is repeated at a later time. */
 const TOLERATES_REPEATS = ["min_value", "max_value", "extreme", "first_value", "last_value", "max_by", "min_by"];

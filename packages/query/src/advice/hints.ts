@@ -32,9 +32,12 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
+import { measurementsIn, namesOf } from "../bind/names.ts";
+import { type PlanRows, runPlan } from "../coordinator/execute.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { joinsRows, operandsIn } from "../expressions/operands.ts";
-import { type Plan, type RowColumn, type Rows, type RowsPlan, WHOLE } from "../model.ts";
+import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { coveredRange, filtersDevices, usesHeldValues } from "../plan/held.ts";
 import { countsMixedRuns } from "../plan/outer-query.ts";
@@ -44,19 +47,9 @@ import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
-import {
-  type CheckedSelect,
-  type Edit,
-  measurementsIn,
-  namesOf,
-  Preview,
-  Probes,
-  type Scope,
-  sampleOf,
-  withLocf,
-} from "./hint-probes.ts";
+import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
+import { NOTES_OBSERVER, runWithNotes } from "./observer.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
-import type { QueryRun } from "./reply.ts";
 import { hintOnStateFilter } from "./state-filter-hint.ts";
 import { checkStatement } from "./warnings.ts";
 
@@ -93,38 +86,34 @@ interface Inspection {
   readonly plan: Plan;
   readonly preview: Preview;
   readonly probes: Probes;
+  readonly decreases: DecreaseObserver | undefined;
   /** The hint for a condition or an expression that spans devices. */
   readonly joint: string | undefined;
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
-export function runWithHints<R extends Rows>(
-  run: QueryRun,
-  select: SelectStatement,
-  plan: Plan,
-  runPlan: (run: QueryRun, plan: RowsPlan) => Promise<R>,
-): Promise<R> {
-  if (run.options.sql === undefined || !run.rules.hasNotes) return runPlan(run, plan);
+export function runWithHints(run: QueryRun, select: SelectStatement, plan: Plan): Promise<PlanRows> {
+  if (run.options.sql === undefined || !run.rules.hasNotes) return runPlan(run, plan, NOTES_OBSERVER);
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
-  if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();
-  return runPlan(run, plan).then(async (rows) => {
+  const decreases = suspects?.hasCounters === true ? new DecreaseObserver(run) : undefined;
+  return runPlan(run, plan, decreases ?? NOTES_OBSERVER).then(async (rows) => {
     const hints = fraction === undefined ? [] : [hintOnFraction(fraction)];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
-      const checked = { run, select, probes: new Probes(run, runPlan), plan };
+      const checked = { run, select, probes: new Probes(run, runWithNotes), plan };
       hints.push(...(await checkStatement(checked)));
       const joint = await hintOnJointDevices(checked);
       let hint = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
       if (suspects !== undefined && rows.foundNothing !== true) {
-        const inspection = { ...checked, suspects, preview: new Preview(rows), joint };
-        const empty = await findEmptyItems(inspection, new Probes(run, runPlan));
+        const inspection = { ...checked, suspects, preview: new Preview(rows), joint, decreases };
+        const empty = await findEmptyItems(inspection, new Probes(run, runWithNotes));
         if (hints.length === 0) hint = await findHint(inspection, empty);
         batches = inspection.preview.replay();
       }
       if (hint !== undefined) hints.push(hint);
     }
-    run.decreases?.stop();
+    decreases?.stop();
     // Hints come last, because some notes are added only if there is no other.
     for (const hint of hints) run.notes.push(`hint: ${hint}`);
     return { ...rows, batches };
@@ -219,7 +208,7 @@ async function findEmptyItems(inspection: Inspection, probes: Probes): Promise<R
     for (const item of needsAllEmpty && filled.size > 0 ? empty : filled) empty.delete(item);
     return hasCounters || empty.size > 0;
   });
-  run.decreases?.stop();
+  inspection.decreases?.stop();
   if (preview.failure !== undefined || empty.size === 0) return empty;
   // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
   const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
@@ -356,7 +345,7 @@ async function hasSharedSet(checked: CheckedSelect, call: Call): Promise<boolean
 }
 
 async function hintOnReset(inspection: Inspection): Promise<string | undefined> {
-  for (const { call, column, increases, decreases, resets, firstReset } of inspection.run.decreases?.changes ?? []) {
+  for (const { call, column, increases, decreases, resets, firstReset } of inspection.decreases?.changes ?? []) {
     // A signal that falls gradually, or as often as it rises, is no counter.
     if (firstReset === undefined || decreases > resets || increases <= resets + 1) continue;
     if (call.parameters?.get("ignoreDecreases") !== undefined) continue;

@@ -21,6 +21,8 @@ import {
   singleTime,
 } from "@ringtide/sql";
 import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@ringtide/tsfile";
+import { measurementsIn, namesOf } from "../bind/names.ts";
+import { WINDOWS_END_EARLY } from "../bind/prepare.ts";
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
 import { coveredRange, HeldPlanner, usesHeldValues } from "../plan/held.ts";
@@ -28,8 +30,7 @@ import { aggregatesOf, callsOf, columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { timeRangeOf } from "../plan/select.ts";
 import { ALL_TIMES, earlier, hullOf, intersectRanges, later, NO_TIMES } from "../ranges.ts";
-import { type CheckedSelect, type Edit, measurementsIn, namesOf, sampleOf, withLocf } from "./hint-probes.ts";
-import { WINDOWS_END_EARLY } from "./prepare.ts";
+import { type CheckedSelect, type Edit, sampleOf, withLocf } from "./hint-probes.ts";
 
 const DAY_MS = 86_400_000;
 /** A device has stopped if it has been silent this long, and for longer than its history or this many mean intervals. */
