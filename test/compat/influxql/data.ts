@@ -113,7 +113,7 @@ function* archiveLines(random: SeededRandom): Generator<string> {
 }
 
 /** The same points for every seed of the statements, so that a statement can be repeated on its own. */
-export function sampleData(): Data {
+export function sampleData(nowMs = Date.now()): Data {
   const random = new SeededRandom(57);
   return {
     autogen: [
@@ -121,7 +121,7 @@ export function sampleData(): Data {
       ...requestLines(random),
       ...["attic", "hall", "porch"].flatMap((room, index) => [...homeLines(random, room, index)]),
       ...oddLines(random),
-      ...recentLines(random, Math.floor(Date.now() / DAY_MS) * DAY_MS),
+      ...recentLines(random, Math.floor(nowMs / DAY_MS) * DAY_MS),
     ],
     archive: [...archiveLines(random)],
   };
