@@ -8,6 +8,7 @@ import type { Clock } from "@ringtide/common";
 import type { EngineReader } from "@ringtide/engine";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "@ringtide/query";
 import type { Syntax } from "@ringtide/sql";
+import type { ColumnBatch } from "@ringtide/tsfile";
 import type { CallerOptions, DataSet, Query } from "./files.ts";
 
 export const THIS_CHECKOUT = join(import.meta.dirname, "../../..");
@@ -16,6 +17,15 @@ interface TestCluster extends Pick<QueryCluster, "groupsOf" | "run"> {
   readonly readers: ReadonlyMap<number, EngineReader>;
   clock: Clock;
   isLocal(group: number): boolean;
+}
+
+/** The series of an InfluxQL result that have the same name and columns. */
+export interface Table {
+  readonly name: string | undefined;
+  readonly columns: readonly string[];
+  readonly types: readonly string[];
+  readonly keys?: readonly string[];
+  readonly batches: AsyncIterable<ColumnBatch> | Iterable<ColumnBatch>;
 }
 
 interface Modules {
@@ -41,7 +51,7 @@ interface Modules {
   "influxql/src/syntax/parse.ts": Pick<typeof import("@ringtide/influxql"), "parseQuery">;
   "influxql/src/statements.ts": {
     handlerOf: (statement: object) => {
-      run(statement: object, context: object): AsyncIterable<{ batches: AsyncIterable<unknown> }>;
+      run(statement: object, context: object): AsyncIterable<Table>;
     };
   };
   "influxql/src/names/index.ts": { NamesCache: new (clock: Clock) => { namesFor(request: object): object } };
@@ -60,8 +70,12 @@ export interface Checkout {
   clustersOf(data: DataSet): () => QueryCluster;
   parse(query: Query, data: Pick<DataSet, "precision" | "zone">): QueryStatement;
   execute(statement: QueryStatement, cluster: QueryCluster, query: Query, data: DataSet): Promise<QueryResult>;
-  /** Runs the statements of a text, whose queries go to `execute`, and reads their results. */
-  runInfluxql(text: string, data: DataSet, execute: (tree: QueryStatement) => Promise<QueryResult>): Promise<void>;
+  /** Runs the statements of a text, whose queries go to `execute`. */
+  runInfluxql(
+    text: string,
+    data: DataSet,
+    execute: (tree: QueryStatement) => Promise<QueryResult>,
+  ): AsyncIterable<Table>;
   noteText(note: unknown): string;
 }
 
@@ -132,15 +146,17 @@ export async function loadCheckout(directory: string): Promise<Checkout> {
       return queries.executeQuery(withOptions(statement, others), { ...cluster, visible }, options as QueryOptions);
     },
 
-    async runInfluxql(text, { database, precision, now }, query) {
+    async *runInfluxql(text, { database, precision, now }, query) {
       const request = { database: database?.name, policy: "", query };
       const names = new NamesCache(clock).namesFor({ ...request, user: "root", accessChanges: () => 0 });
-      const context = { ...request, precision, now, names, pacer: new common.Pacer(clock), warn: () => undefined };
+      // SHOW of 0.6.0 looks for a cluster version. Without one, all features are supported.
+      const caller = { node: { cluster: { metaState: {} } } };
+      const pacer = new common.Pacer(clock);
+      const context = { ...request, precision, now, names, caller, pacer, warn: () => undefined };
       const parsing = parseQuery(text);
       let step = parsing.next();
       while (!step.done) step = parsing.next();
-      for (const statement of step.value)
-        for await (const table of handlerOf(statement).run(statement, context)) await Array.fromAsync(table.batches);
+      for (const statement of step.value) yield* handlerOf(statement).run(statement, context);
     },
   };
 }

@@ -55,6 +55,7 @@ export const PARTS = [
   "flags",
   "rows",
   "digits",
+  "tables",
   "notes",
   "sources",
 ] as const;
@@ -62,7 +63,8 @@ export type Part = (typeof PARTS)[number];
 
 /**
  * What a statement did, as lines of text. A request is its group and its fragment in base64. `rows` has rounded
- * numbers, and `digits` is a digest of the exact ones. A statement of InfluxQL has the lines of all its queries.
+ * numbers, and `digits` is a digest of the exact ones. A statement of InfluxQL has the lines of all its queries,
+ * and its own result in `tables`.
  */
 export type Outcome = Partial<Record<Part, string[]>>;
 

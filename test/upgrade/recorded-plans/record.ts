@@ -2,7 +2,7 @@
 import { createHash, hash } from "node:crypto";
 import type { PartitionedBatch, QueryCluster, QueryResult, QueryStatement } from "@ringtide/query";
 import type { ColumnBatch } from "@ringtide/tsfile";
-import type { Checkout } from "./checkout.ts";
+import type { Checkout, Table } from "./checkout.ts";
 import type { DataSet, Outcome, Part, Query, Recording } from "./files.ts";
 
 const SHOWN_ROWS = 3;
@@ -38,7 +38,8 @@ class Recorder {
     const query = this.#query;
     try {
       if (query.dialect === "influxql")
-        await checkout.runInfluxql(query.text, this.#data, (tree) => this.#execute(tree));
+        for await (const table of checkout.runInfluxql(query.text, this.#data, (tree) => this.#execute(tree)))
+          await this.#readTable(table);
       else await Array.fromAsync((await this.#execute(checkout.parse(query, this.#data))).batches);
     } catch (error) {
       this.#add("error", [this.#errorText(error)]);
@@ -100,22 +101,20 @@ class Recorder {
     }
   }
 
+  async #readTable({ name = "", keys = [], columns, types, batches }: Table): Promise<void> {
+    const summary = new RowSummary();
+    for await (const batch of batches) summary.add(this.#rowsOf(batch));
+    this.#add("tables", [`${name} by (${keys.join()}): ${columns.join()} as ${types.join()}`, ...summary.lines()]);
+  }
+
   async *#readRows(result: QueryResult): AsyncGenerator<ColumnBatch> {
-    const rounded = createHash("sha1");
-    const exact = createHash("sha1");
-    const shown: string[] = [];
-    let count = 0;
+    const summary = new RowSummary();
     for await (const batch of result.batches) {
-      const rows = Array.from(this.#rowsOf(batch));
-      const lines = rows.map((cells) => `${cells.map(roundedText).join(" | ")}\n`);
-      rounded.update(lines.join(""));
-      exact.update(rows.map((cells) => `${cells.map(String).join()}\n`).join(""));
-      for (const line of lines.slice(0, SHOWN_ROWS - shown.length)) shown.push(line.slice(0, SHOWN_CHARACTERS).trim());
-      count += batch.rows;
+      summary.add(this.#rowsOf(batch));
       yield batch;
     }
-    this.#add("rows", [`${count} rows, digest ${rounded.digest("hex").slice(0, DIGEST_LENGTH)}`, ...shown]);
-    this.#add("digits", [exact.digest("hex").slice(0, DIGEST_LENGTH)]);
+    this.#add("rows", summary.lines());
+    this.#add("digits", [summary.exactDigest()]);
     this.#addAfterRows(result);
   }
 
@@ -159,6 +158,31 @@ class Recorder {
       for (const column of columns) cells.push(valueAt(column, row));
       yield cells;
     }
+  }
+}
+
+/** Reduces rows to their number, the first few, and digests of all. */
+class RowSummary {
+  readonly #rounded = createHash("sha1");
+  readonly #exact = createHash("sha1");
+  readonly #shown: string[] = [];
+  #count = 0;
+
+  add(rows: Iterable<readonly unknown[]>): void {
+    for (const cells of rows) {
+      const line = `${cells.map(roundedText).join(" | ")}\n`;
+      this.#rounded.update(line);
+      this.#exact.update(`${cells.map(String).join()}\n`);
+      if (this.#count++ < SHOWN_ROWS) this.#shown.push(line.slice(0, SHOWN_CHARACTERS).trim());
+    }
+  }
+
+  lines(): readonly string[] {
+    return [`${this.#count} rows, digest ${this.#rounded.digest("hex").slice(0, DIGEST_LENGTH)}`, ...this.#shown];
+  }
+
+  exactDigest(): string {
+    return this.#exact.digest("hex").slice(0, DIGEST_LENGTH);
   }
 }
 

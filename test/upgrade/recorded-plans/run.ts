@@ -9,6 +9,7 @@ import { loadCheckout, THIS_CHECKOUT } from "./checkout.ts";
 import { describeDifference, differencesOf } from "./compare.ts";
 import { type DataSet, decodeJson, encodeJson, filterQueries, PARTS, type Query, type Recording } from "./files.ts";
 import { record } from "./record.ts";
+import { saveResults } from "./saved-results.ts";
 
 const USAGE = `Usage: npm run test:plans -- COMMIT [options]
 
@@ -18,6 +19,7 @@ const USAGE = `Usage: npm run test:plans -- COMMIT [options]
   --only REGEXP    runs the statements whose "#ID DIALECT TEXT" matches
   --all            prints all differences, not only the first of each part
   --record         only records COMMIT
+  --save           stores the results of COMMIT for results.test.ts, and compares nothing
 `;
 const SHOWN_DIFFERENCES = 3;
 
@@ -30,6 +32,7 @@ const { values: flags, positionals } = parseArgs({
     only: { type: "string", default: "" },
     all: { type: "boolean" },
     record: { type: "boolean" },
+    save: { type: "boolean" },
   },
 });
 
@@ -55,12 +58,17 @@ async function compareWith(commit: string): Promise<number> {
     return 0;
   }
   if (!existsSync(path)) execFileSync(process.execPath, [...process.argv.slice(1), "--record"], { stdio: "inherit" });
+  const recorded = JSON.parse(readFileSync(path, "utf8")) as Recording;
+  if (flags.save) {
+    saveResults(commit, all, recorded);
+    return 0;
+  }
   const only = new RegExp(flags.only);
   const isChosen = ({ id, dialect, text }: Query): boolean =>
     (!flags.quick || id % 5 === 0) && only.test(`#${id} ${dialect} ${text}`);
   const input = filterQueries(all, isChosen);
   const current = await record(await loadCheckout(THIS_CHECKOUT), input);
-  const differences = differencesOf(input, JSON.parse(readFileSync(path, "utf8")) as Recording, current);
+  const differences = differencesOf(input, recorded, current);
   const counts: string[] = [];
   for (const part of PARTS) {
     const own = differences.filter((difference) => difference.part === part);
