@@ -1,4 +1,5 @@
 import type { ExpiredRows } from "@ringtide/cluster";
+import { type Note, noteText } from "@ringtide/query";
 import { addExpired } from "@ringtide/session";
 import type { Status } from "./generated/messages.ts";
 
@@ -24,9 +25,9 @@ export class CallNotes {
     this.#expired = addExpired(this.#expired, expired);
   }
 
-  add(notes: readonly string[]): void {
+  add(notes: readonly Note[]): void {
     for (const note of notes)
-      if (this.#notes.length < MAX_NOTES) this.#notes.push(note);
+      if (this.#notes.length < MAX_NOTES) this.#notes.push(noteText(note));
       else this.#omitted++;
   }
 

@@ -11,6 +11,7 @@ import type {
 import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
+import type { ResultNotes } from "./note.ts";
 
 /** The interface through which queries access the cluster. */
 export interface QueryCluster {
@@ -115,7 +116,7 @@ export interface ResultColumn extends Typed {
   readonly name: string;
 }
 
-export interface ResultSet {
+export interface ResultSet extends ResultNotes {
   readonly columns: readonly ResultColumn[];
   /** False if the batches have no timestamps. */
   readonly hasTime: boolean;
@@ -126,12 +127,6 @@ export interface ResultSet {
    * has set `mixesDevices`.
    */
   readonly timesOrdered: boolean;
-  /** Hints for the user, for example about paths that matched no series. */
-  readonly notes?: readonly string[];
-  /** Further notes, about the points that the query has read. Call it after the last batch that is needed. */
-  readonly finalNotes?: () => readonly string[];
-  /** The notes so far that report series or digits which are missing because devices share a column. */
-  readonly losses?: () => readonly string[];
   /** After the last row: times before the range from which `consumption` depends on readings within it. */
   readonly revisedFrom?: () => readonly bigint[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
@@ -142,9 +137,7 @@ export interface ResultSet {
 }
 
 export interface QueryResult extends ResultSet {
-  /** Those of the notes that report series which were skipped because of their type. */
-  readonly skipNotes?: readonly string[];
-  /** Those series, in the form of `SelectStatement.skipped`. */
+  /** The series that were skipped because of their type, in the form of `SelectStatement.skipped`. */
   readonly skipped?: ReadonlySet<string>;
   /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
   heldBytes(): number;

@@ -1,5 +1,4 @@
 export type { TimeRange } from "@ringtide/engine";
-export { MISSING_CONSUMPTION } from "./advice/meter-notes.ts";
 export {
   type DialectRules,
   OWN_RULES,
@@ -20,10 +19,21 @@ export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findDeletedSeries, type MatchedSeries } from "./coordinator/explain-deletion.ts";
-export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/missing-paths.ts";
+export { closestName, hintOnKeys, withShortPaths } from "./coordinator/missing-paths.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
+export {
+  distinctNotes,
+  hintNote,
+  isAboutMissingSeries,
+  isAboutSkippedSeries,
+  lossesOf,
+  type Note,
+  noteText,
+  plainNote,
+  warningNote,
+} from "./note.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";

@@ -17,7 +17,6 @@ import { closingBatches, QueryRun } from "./coordinator/reply.ts";
 import { show } from "./coordinator/show.ts";
 import { sourcesOf } from "./coordinator/sources.ts";
 import type { Plan } from "./model.ts";
-import { notesOnRounding } from "./operators/common-type.ts";
 import { METER_REVISION } from "./operators/meters/reports.ts";
 import { addKeyColumns } from "./operators/partition-columns.ts";
 import { watchResult } from "./operators/rounded-inputs.ts";
@@ -136,7 +135,6 @@ async function runSelect(
     ...(last !== undefined && { lastNames: last.names }),
     batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
     finalNotes: () => notesOnFindings(run, query),
-    losses: () => notesOnRounding(run.findings),
     sources: () => sourcesOf(statement, rows, planned.found),
   };
 }

@@ -1,6 +1,7 @@
 /* Runs the statements that hints advise, and compares their results with what the data is known to mean. */
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import { NaiveReader, type NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -62,7 +63,7 @@ async function askIn(cluster: TestCluster, sql: string): Promise<Outcome> {
   cluster.givesHints = true;
   const { rows, result } = await cluster.rows(sql);
   const values = rows.flatMap((row) => row.values).filter((value) => typeof value !== "string");
-  const notes = [...(result.notes ?? []), ...(result.finalNotes?.() ?? [])];
+  const notes = [...(result.notes ?? []), ...(result.finalNotes?.() ?? [])].map(noteText);
   return {
     numbers: values.map((value) => (value === null ? null : Number(Number(value).toFixed(9)))),
     hints: notes.filter((note) => note.startsWith("hint: ")),

@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import { asRingtideError, encodedMessage, type ReadMessage } from "@ringtide/common";
 import { columnFromValues, seriesTypeOf, timesFromBigints, typeName } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { Engines } from "./support/engines.ts";
 import { type NaiveSeries, pathOf } from "./support/naive-reader.ts";
@@ -84,7 +85,7 @@ async function run(cluster: RecordingCluster, { sql, dialect, expected }: TextCa
     return [
       ...ifExpected("sent", [...cluster.sent].join(", ")),
       ...ifExpected("types", result.columns.map((column) => typeName(seriesTypeOf(column))).join(" ")),
-      ...(result.notes ?? []).map((note) => `note ${note}`),
+      ...(result.notes ?? []).map((note) => `note ${noteText(note)}`),
       ...table.map(
         (cells) =>
           `| ${cells

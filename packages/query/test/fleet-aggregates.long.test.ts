@@ -5,6 +5,7 @@ import type { DialectName } from "@ringtide/session";
 import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { noteText } from "../src/note.ts";
 import { alter, clusterOf, devicesOfGroup, write } from "./fleet-support.ts";
 import { Engines } from "./support/engines.ts";
 import { FailingCluster, onceAfter } from "./support/failing-cluster.ts";
@@ -181,7 +182,7 @@ it.each([
   const cluster = clusterOf(own, { maxFleetColumns: 0 });
   const result = await cluster.query(`SELECT ${item} FROM root.g.large.* GROUP BY ${groups}`);
   await collect(result);
-  expect(result.finalNotes?.().join().includes("rounded integers")).toBe(hasNote);
+  expect(result.finalNotes?.().map(noteText).join().includes("rounded integers")).toBe(hasNote);
 });
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;

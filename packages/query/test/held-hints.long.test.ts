@@ -1,5 +1,6 @@
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -31,7 +32,7 @@ async function ask(sql: string): Promise<{ note: string; advice: string; values:
   const cluster = TestCluster.naive(PLANT, ["root.p"]);
   cluster.givesHints = true;
   const { rows, result } = await cluster.rows(sql);
-  const note = (result.notes ?? []).join("\n");
+  const note = (result.notes ?? []).map(noteText).join("\n");
   return { note, advice: note.slice(note.lastIndexOf(": ") + 2), values: rows.flatMap(({ values }) => values) };
 }
 

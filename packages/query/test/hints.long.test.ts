@@ -1,6 +1,7 @@
 import { type ReadMessage, RingtideError } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { isAboutSkippedSeries, noteText } from "../src/note.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -83,7 +84,7 @@ async function ask(
   expect(rows).toEqual((await plain.rows(sql)).rows);
   expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
   return {
-    notes: result.notes?.filter((note) => !note.startsWith("skipped")) ?? [],
+    notes: result.notes?.filter((note) => !isAboutSkippedSeries(note)).map(noteText) ?? [],
     extraRequests: cluster.requests - plain.requests,
   };
 }

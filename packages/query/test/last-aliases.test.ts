@@ -1,6 +1,7 @@
 import type { DialectName } from "@ringtide/session";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const cluster = TestCluster.naive(
@@ -15,7 +16,7 @@ const cluster = TestCluster.naive(
 
 async function last(sql: string, dialect: DialectName = "ringtide") {
   const { rows, result } = await cluster.rows(`SELECT LAST ${sql}`, "UTC", dialect);
-  return { rows: rows.map(({ values }) => values.slice(0, 2).join(" ")), notes: result.notes };
+  return { rows: rows.map(({ values }) => values.slice(0, 2).join(" ")), notes: result.notes?.map(noteText) };
 }
 
 describe.each<DialectName>(["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"])(

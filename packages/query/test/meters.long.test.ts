@@ -13,6 +13,7 @@ import {
 import { amount, SEED, seeds } from "@ringtide/testkit/testing";
 import { DataType, MIN_TIME } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
+import { noteText } from "../src/note.ts";
 import { Engines } from "./support/engines.ts";
 import { hasLittleMemory, plantCluster, queryPlant, storePlant, VARIANTS } from "./support/stored-plant.ts";
 import { collect, eagerThreads, TestCluster } from "./support/test-cluster.ts";
@@ -42,7 +43,7 @@ function clusterOf(values: readonly number[], batchRows = 2): TestCluster {
 async function ask(cluster: TestCluster, sql: string) {
   const result = await cluster.query(sql);
   const values = (await collect(result)).map((row) => row.values.at(-1));
-  return { values, notes: (result.finalNotes?.() ?? []).join() };
+  return { values, notes: (result.finalNotes?.() ?? []).map(noteText).join() };
 }
 
 // Some defects are ambiguous, such as a spike that is as high as yesterday's total, so the bounds are on quantiles.

@@ -1,5 +1,6 @@
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -24,7 +25,7 @@ const cluster = TestCluster.naive(
 async function notesOf(sql: string): Promise<readonly string[] | undefined> {
   const { result } = await cluster.rows(sql);
   expect(cluster.openStreams).toBe(0);
-  return result.notes;
+  return result.notes?.map(noteText);
 }
 
 describe("a path without a match", () => {
@@ -125,7 +126,7 @@ describe("ALIGN BY TAGS", () => {
     ],
   ])("notes the unknown names in SELECT %s with the key %s", async (select, key, notes) => {
     const { result } = await fleet.rows(`SELECT ${select} ALIGN BY TAGS(${key})`);
-    expect(result.notes).toEqual(notes);
+    expect(result.notes?.map(noteText)).toEqual(notes);
     expect(fleet.openStreams).toBe(0);
   });
 });

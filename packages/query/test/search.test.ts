@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import { Factory } from "./support/factory.ts";
 
 let factory: Factory;
@@ -105,8 +106,8 @@ describe("SHOW and COUNT", () => {
 
   it("add a note if no series has the tag", async () => {
     const sql = "SHOW TIMESERIES root.** WHERE town = Beijing";
-    expect((await factory.rows(sql)).result.notes).toEqual(["no series has a tag town"]);
-    expect((await factory.rows("SHOW TIMESERIES WHERE city = Rome")).result.notes).toEqual([]);
+    expect((await factory.rows(sql)).result.notes?.map(noteText)).toEqual(["no series has a tag town"]);
+    expect((await factory.rows("SHOW TIMESERIES WHERE city = Rome")).result.notes?.map(noteText)).toEqual([]);
     await expect(factory.found(sql, "iotdb-0.13")).rejects.toMatchObject({ code: "PROPERTY_INVALID" });
     expect(await factory.found(sql, "iotdb-1")).toEqual([]);
   });
@@ -213,7 +214,7 @@ describe("a user who may read only single series", () => {
     factory.visible = ["root.f.d1.s2"];
     expect(await factory.found("SHOW TIMESERIES WHERE city CONTAINS ''")).toEqual(["d1.s2"]);
     expect(await factory.found("SHOW DEVICES WHERE time > 1")).toEqual([]);
-    expect((await factory.rows("SHOW TIMESERIES WHERE workshop = w9")).result.notes).toEqual([
+    expect((await factory.rows("SHOW TIMESERIES WHERE workshop = w9")).result.notes?.map(noteText)).toEqual([
       "no series has a tag workshop",
     ]);
     expect(await factory.table("SELECT count(*) FROM root.f.* GROUP BY TAGS(city, workshop)")).toEqual([

@@ -2,6 +2,7 @@ import { tagNode } from "@ringtide/common";
 import type { DialectName } from "@ringtide/session";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { noteText } from "../src/note.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -92,7 +93,7 @@ describe("a condition on tags", () => {
     ["SHOW TIMESERIES root.t WHERE TAGS(zone) = 'eu'", "zone is a tag in paths"],
   ])("that leaves nothing gives a note: %s", async (sql, note) => {
     const { rows: found, result } = await cluster().rows(sql);
-    expect([found, result.notes]).toEqual([[], [expect.stringContaining(note)]]);
+    expect([found, result.notes?.map(noteText)]).toEqual([[], [expect.stringContaining(note)]]);
   });
 
   it("is a step of EXPLAIN, before the scan", async () => {
@@ -124,12 +125,14 @@ describe("GROUP BY TAGS", () => {
     const sql = "SELECT sum(used) FROM root.t.mem.* WHERE root.t.cpu.host:a.idle > 50 GROUP BY TAGS(host)";
     const { rows: found, result } = await cluster().rows(sql);
     expect(found.map(({ values }) => values.join())).toEqual(["a,1", "b,0"]);
-    expect(result.notes).toEqual([expect.stringContaining("all its devices at the same time")]);
+    expect(result.notes?.map(noteText)).toEqual([expect.stringContaining("all its devices at the same time")]);
   });
 
   it.each([false, true])("names a key that no series has (on the coordinator: %s)", async (computesHere) => {
     const notesOf = async (keys: string) =>
-      (await cluster({ computesHere }).rows(`SELECT sum(idle) ${CPU} GROUP BY TAGS(${keys})`)).result.notes;
+      (await cluster({ computesHere }).rows(`SELECT sum(idle) ${CPU} GROUP BY TAGS(${keys})`)).result.notes?.map(
+        noteText,
+      );
     expect(await notesOf("zone, hosts")).toEqual(["series of root.t.cpu.**: none has a tag hosts, did you mean host?"]);
     expect(await notesOf("zone, host")).toEqual([]);
   });
@@ -138,7 +141,7 @@ describe("GROUP BY TAGS", () => {
 describe("FROM path.**", () => {
   const all = [...SERIES, series("cpu.idle", [1]), series("disk.free", [1]), series("cpu.plain.core.idle", [1])];
   const notesOf = async (sql: string, settings: Partial<TestCluster> = {}) =>
-    (await cluster(settings, all).rows(sql)).result.notes;
+    (await cluster(settings, all).rows(sql)).result.notes?.map(noteText);
 
   it.each([
     `SELECT idle ${CPU}`,
@@ -195,7 +198,7 @@ describe("SHOW TAG", () => {
     expect(await rows(`SELECT sum(*) ${CPU} GROUP BY TAGS(host)`, limited)).toEqual([["b", 130]]);
     expect(await rows(`SELECT sum(idle) ${CPU} WHERE heat > 0 GROUP BY TAGS(host)`, limited)).toEqual([["b", null]]);
     const { result } = await limited.rows(`SELECT * ${CPU} WHERE TAGS(units) = 'C'`);
-    expect(result.notes).toEqual([expect.stringMatching(/none has a tag units$/)]);
+    expect(result.notes?.map(noteText)).toEqual([expect.stringMatching(/none has a tag units$/)]);
   });
 });
 

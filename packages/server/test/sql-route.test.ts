@@ -1,6 +1,7 @@
 import { type Precision, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import type { HttpResponse } from "@ringtide/http";
+import { plainNote } from "@ringtide/query";
 import { SeededRandom } from "@ringtide/testkit";
 import { letTimePass } from "@ringtide/testkit/testing";
 import { type ColumnBatch, columnFromValues, DataType, timesFromBigints } from "@ringtide/tsfile";
@@ -21,7 +22,8 @@ function batchOf(text: string, time = 0n): ColumnBatch {
 const LONG = batchOf("x".repeat(70_000));
 
 /** A query whose steps are batches, or functions that act between them. */
-function query(steps: readonly (ColumnBatch | (() => void))[], notes: readonly string[] = []) {
+function query(steps: readonly (ColumnBatch | (() => void))[], texts: readonly string[] = []) {
+  const notes = texts.map(plainNote);
   const state = { served: "leader" as "leader" | "replica", read: 0, hasEnded: false, lateErrors: [] as string[] };
   async function* batches(): AsyncGenerator<ColumnBatch> {
     try {

@@ -34,7 +34,7 @@ interface UsedName {
 
 const TEXT_NOTE =
   "a name in backquotes was read as a text, because it names no series that the statement can use there: write a text in single quotes";
-const STORED_NOTE = `warning: ${TEXT_NOTE}. It stays a text even if such a series appears later`;
+const STORED_NOTE = `${TEXT_NOTE}. It stays a text even if such a series appears later`;
 const ALIAS_NOTE =
   "a quoted name in ORDER BY or GROUP BY was read as a series or a subquery's column, not as the alias of that name: rename the alias to refer to it";
 const UNTIL_RENAMED = "Until then, backquotes enclose a text wherever one is allowed";
@@ -67,7 +67,9 @@ export async function namesOrTexts(sql: string, { parse, hasSeries }: Readings):
   const unchanged = new Set(names.map(({ path }) => path.place.offset));
   const aliases = namesIn(asTexts).filter(({ path, mayBeAlias }) => mayBeAlias && !unchanged.has(path.place.offset));
   if (await hasInputs(aliases, hasSeries))
-    return withNote(asTexts, ambiguous.length === 0 ? ALIAS_NOTE : `warning: ${ALIAS_NOTE}. ${UNTIL_RENAMED}`);
+    return ambiguous.length === 0
+      ? withNote(asTexts, ALIAS_NOTE)
+      : withNote(asTexts, `${ALIAS_NOTE}. ${UNTIL_RENAMED}`, true);
   if (asNames instanceof RingtideError)
     return sql.includes("`") ? withTextNote(asTexts) : withNote(asTexts, ALIAS_NOTE);
   const patternCount = ambiguous.reduce((sum, { from }) => sum + from.length, 0);
@@ -144,11 +146,12 @@ function columnNamesOf({ items, alignByTags, groupByTags = [] }: SelectStatement
 
 function withTextNote(statement: ParsedStatement): ParsedStatement {
   const { kind } = statement;
-  return withNote(statement, kind === "createAlert" || kind === "createContinuousQuery" ? STORED_NOTE : TEXT_NOTE);
+  const isStored = kind === "createAlert" || kind === "createContinuousQuery";
+  return withNote(statement, isStored ? STORED_NOTE : TEXT_NOTE, isStored);
 }
 
-function withNote(statement: ParsedStatement, own: string): ParsedStatement {
+function withNote(statement: ParsedStatement, own: string, isWarning = false): ParsedStatement {
   const { ambiguity } = statement;
   const note = ambiguity?.note === undefined ? own : `${own}; ${ambiguity.note}`;
-  return { ...statement, ambiguity: { ...ambiguity, note, hasBackquotedTexts: true } };
+  return { ...statement, ambiguity: { ...ambiguity, note, isWarning, hasBackquotedTexts: true } };
 }

@@ -1,4 +1,5 @@
 import { hasCode, RingtideError } from "@ringtide/common";
+import { type Note, plainNote, warningNote } from "@ringtide/query";
 import type { ParsedStatement } from "@ringtide/sql";
 import type { StatementResult } from "./requests.ts";
 
@@ -7,19 +8,19 @@ export async function withNotesOnNames(
   { kind, ambiguity }: ParsedStatement,
   running: Promise<StatementResult>,
 ): Promise<StatementResult> {
-  const { note, hint } = ambiguity ?? {};
+  const { note, isWarning = false, hint } = ambiguity ?? {};
   try {
     const result = await running;
     const foundNothing = kind.startsWith("delete") && result.kind === "done" && result.affected === 0;
-    return withNote(result, note ?? (foundNothing ? hint : undefined));
+    const text = note ?? (foundNothing ? hint : undefined);
+    return text === undefined ? result : withNote(result, isWarning ? warningNote(text) : plainNote(text));
   } catch (error) {
     if (!hasCode(error, "PATH_NOT_FOUND") || hint === undefined) throw error;
     throw new RingtideError(error.code, `${error.message}. ${hint}`, { details: error.details });
   }
 }
 
-function withNote(result: StatementResult, note: string | undefined): StatementResult {
-  if (note === undefined) return result;
+function withNote(result: StatementResult, note: Note): StatementResult {
   if (result.kind === "done") return { ...result, notes: [note, ...(result.notes ?? [])] };
   return { ...result, rows: { ...result.rows, notes: [note, ...(result.rows.notes ?? [])] } };
 }

@@ -14,6 +14,7 @@ import {
   batchBytes,
   executeQuery,
   lastNamesCache,
+  plainNote,
   type QueryCluster,
   type QueryOptions,
   type QueryResult,
@@ -273,7 +274,7 @@ export class Queries {
     return this.#begin({ session, statement, request, now, watch }, async ({ open, places, turns }) => {
       const rows = await open(statement, forms);
       const { served, fallback } = places;
-      const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
+      const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal).map(plainNote)];
       const tells = statement.kind === "select" && statement.traces === true;
       const batches = readInTurns(rows, turns);
       return { kind: "rows", rows: { ...rows, notes, batches }, served, fallback, ...(tells && { told: rows }) };

@@ -1,6 +1,6 @@
 import type { Consistency, ExpiredRows, Served } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
-import type { QueryResult, ResultSet } from "@ringtide/query";
+import type { Note, QueryResult, ResultSet } from "@ringtide/query";
 import type { Fallback } from "./read-places.ts";
 
 /** A request's number in its session, so that a retry takes effect only once. Callers that never retry omit it. */
@@ -85,13 +85,11 @@ export type StatementResult =
       /** See `Written`. */
       readonly redirect: NodeId | undefined;
       readonly expired?: ExpiredRows | undefined;
-      readonly notes?: readonly string[];
-      /** Those of `notes` that say whether and how the statement can be undone. */
-      readonly undoNotes?: readonly string[];
+      readonly notes?: readonly Note[];
     };
 
 /** Appends notes to those of a result. */
-export function withNotes(result: StatementResult, notes: readonly string[]): StatementResult {
+export function withNotes(result: StatementResult, notes: readonly Note[]): StatementResult {
   if (notes.length === 0) return result;
   if (result.kind === "done") return { ...result, notes: [...(result.notes ?? []), ...notes] };
   return { ...result, rows: { ...result.rows, notes: [...(result.rows.notes ?? []), ...notes] } };

@@ -1,6 +1,7 @@
 import type { ClusterApi, Written } from "@ringtide/cluster";
 import { type BrokenRule, hasCode, PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
+import { type Note, plainNote } from "@ringtide/query";
 import {
   type AlterTimeseriesStatement,
   type CreateTimeseriesStatement,
@@ -19,13 +20,13 @@ export async function createSeries(
   request: RequestId | undefined,
   statements: readonly CreateTimeseriesStatement[],
   isAligned: boolean,
-): Promise<Written & { readonly notes?: readonly string[] }> {
+): Promise<Written & { readonly notes?: readonly Note[] }> {
   const wanted = statements.map(definitionOf);
   const series = wanted.map((one) => ({ ...one, isAligned }));
   const written = await cluster.data.write({ kind: "series", series }, request);
   const isPlain = wanted.every((one) => (one.alias ?? one.tags ?? one.attributes ?? one.settings) === undefined);
   const note = isPlain && !isAligned ? noteOnExpiry(cluster, statements[0]?.path ?? "") : undefined;
-  return note === undefined ? written : { ...written, notes: [note] };
+  return note === undefined ? written : { ...written, notes: [plainNote(note)] };
 }
 
 /** Expiry removes a device without live points even if it never had any, and the declared type is then lost. */
@@ -64,7 +65,7 @@ export async function widenSeries(
   cluster: ClusterApi,
   { path, change: written }: Extract<Statement, { kind: "widenTimeseries" }>,
   { rules }: Dialect,
-): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+): Promise<{ readonly affected: number; readonly notes: readonly Note[] }> {
   // The change is irreversible, so a path without wildcards names one series in every dialect.
   const pattern = rules.fixesDepth || new PathPattern(path).isExact ? `${path}!` : path;
   let change: TypeChange = written ?? "integerToDouble";
@@ -93,7 +94,7 @@ export async function widenSeries(
   }
   return {
     affected: doubles,
-    notes: others === 0 ? [] : [`skipped ${others} series whose type is ${OTHER_TYPES[change]}`],
+    notes: others === 0 ? [] : [plainNote(`skipped ${others} series whose type is ${OTHER_TYPES[change]}`)],
   };
 }
 

@@ -1,3 +1,4 @@
+import { noteText } from "@ringtide/query";
 import { parse } from "@ringtide/sql";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
@@ -232,7 +233,8 @@ it.each([
 });
 
 describe("CREATE ALERT", () => {
-  const check = (text: string) => site.during(checkNewRule(options, parts, compile(text), session, request));
+  const check = async (text: string) =>
+    (await site.during(checkNewRule(options, parts, compile(text), session, request))).map(noteText);
 
   it("says how many instances match and would fire", async () => {
     expect(await check("root.p.m.* BY TAGS(host) WHEN SILENT(t)")).toEqual([

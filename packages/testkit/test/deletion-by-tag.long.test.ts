@@ -1,4 +1,5 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
+import { noteText } from "@ringtide/query";
 import { type DialectName, SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { amount, SEED } from "@ringtide/testkit/testing";
 import { timeAt, valueAt } from "@ringtide/tsfile";
@@ -25,7 +26,8 @@ async function execute(sql: string, { user = "root", dialect = "ringtide" }: Cal
   const result = await cluster.runFor(sessions.execute(session, request), 60_000);
   const values: number[] = [];
   const points: string[] = [];
-  if (result.kind === "done") return { affected: result.affected, notes: String(result.notes), values, points };
+  if (result.kind === "done")
+    return { affected: result.affected, notes: String(result.notes?.map(noteText)), values, points };
   for (const { rows, times, columns } of await cluster.runFor(Array.fromAsync(result.rows.batches), 60_000))
     for (const [at, column] of columns.entries())
       for (let row = 0; row < rows; row++) {
@@ -33,7 +35,7 @@ async function execute(sql: string, { user = "root", dialect = "ringtide" }: Cal
         values.push(Number(valueAt(column, row)));
         points.push(`${result.rows.columns[at]?.name} ${times && timeAt(times, row)}`);
       }
-  return { notes: String(result.rows.notes), values, points: points.sort() };
+  return { notes: String(result.rows.notes?.map(noteText)), values, points: points.sort() };
 }
 
 async function run(...statements: readonly string[]): Promise<void> {

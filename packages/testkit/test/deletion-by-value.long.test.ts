@@ -1,3 +1,4 @@
+import { noteText } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { amount, SEED } from "@ringtide/testkit/testing";
 import { timeAt, valueAt } from "@ringtide/tsfile";
@@ -29,7 +30,7 @@ async function start(sql: string, session = open(), retry = false) {
     signal,
   });
   const points: string[] = [];
-  if (result.kind === "done") return { affected: result.affected, notes: String(result.notes), points };
+  if (result.kind === "done") return { affected: result.affected, notes: String(result.notes?.map(noteText)), points };
   for await (const { rows, times, columns } of result.rows.batches)
     for (const [at, column] of columns.entries())
       for (let row = 0; row < rows; row++) {
@@ -37,7 +38,7 @@ async function start(sql: string, session = open(), retry = false) {
         if (value !== null)
           points.push(`${result.rows.columns[at]?.name}${times ? ` ${timeAt(times, row)}` : ""}=${value}`);
       }
-  return { notes: String(result.rows.notes), points: points.sort() };
+  return { notes: String(result.rows.notes?.map(noteText)), points: points.sort() };
 }
 
 const execute = (...statement: Parameters<typeof start>) => cluster.runFor(start(...statement), 60_000);

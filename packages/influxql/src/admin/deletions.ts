@@ -1,7 +1,7 @@
 /* DELETE, DROP SERIES, DROP MEASUREMENT and DROP DATABASE. Each covers all retention policies of its database. */
 
 import { databasePath, listedName, MAX_PATH_LENGTH, policyOfPath, RingtideError, splitPath } from "@ringtide/common";
-import { closestName, nodesListedAs } from "@ringtide/query";
+import { closestName, type Note, nodesListedAs, noteText } from "@ringtide/query";
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -37,9 +37,6 @@ export function dropMeasurement(
   return runDeletion({ kind: "dropSeries", sources: [source], where: undefined, place }, context);
 }
 
-/** Marks the notes of SQL that a user must see. */
-const WARNING = "warning: ";
-
 export async function runDeletion(deletion: Deletion, context: StatementContext): Promise<void> {
   const { kind, place } = deletion;
   const policies = await policyPaths(context);
@@ -70,16 +67,17 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
         : { kind: "deleteTimeseries", ...series };
     const result = await context.perform(statement, shown);
     if (result.kind !== "done") continue;
-    for (const note of result.notes ?? []) {
-      if (note.startsWith(WARNING)) context.warn(withUndo(note.slice(WARNING.length), result.undoNotes));
-      else context.note(note);
+    const { notes = [] } = result;
+    for (const note of notes) {
+      if (note.level === "warning") context.warn(withUndo(note.text, notes));
+      else context.note(noteText(note));
     }
     const unknown = testedKeys(rest).find((key) => key !== NAME && !knownTags.has(key));
     if (unknown !== undefined && result.affected > 0)
-      context.warn(withUndo(unknownTagWarning(unknown, knownTags), result.undoNotes));
+      context.warn(withUndo(unknownTagWarning(unknown, knownTags), notes));
     if (startsEarlier && result.affected > 0) {
       const warning = `the time in the condition was truncated to the cluster's precision, so the deletion includes the time ${from} ${context.precision}`;
-      context.warn(withUndo(warning, result.undoNotes));
+      context.warn(withUndo(warning, notes));
     }
   }
 }
@@ -91,8 +89,10 @@ function unknownTagWarning(key: string, knownTags: ReadonlySet<string>): string 
   return `no series has the tag ${key}${guess}. A missing tag equals the empty string, so this may have deleted more than intended`;
 }
 
-function withUndo(warning: string, undoNotes: readonly string[] = []): string {
-  const undo = undoNotes.map((note) => note.replace(/UNDO DELETION .+/, 'in SQL: ringtide sql -e "$&"'));
+function withUndo(warning: string, notes: readonly Note[]): string {
+  const undo = notes
+    .filter(({ kind }) => kind === "undo")
+    .map(({ text }) => text.replace(/UNDO DELETION .+/, 'in SQL: ringtide sql -e "$&"'));
   return [warning, ...undo].join("; ");
 }
 

@@ -14,6 +14,7 @@ import {
   privilegesNamed,
   RingtideError,
 } from "@ringtide/common";
+import { noteText } from "@ringtide/query";
 import { type Need, needsOf } from "@ringtide/session";
 import { columnFromValues, DataType } from "@ringtide/tsfile";
 import type { Grant, StatementOf } from "../ast.ts";
@@ -96,7 +97,7 @@ export async function setPassword(statement: StatementOf<"setPassword">, context
     { kind, user, password },
     `ALTER USER ${JSON.stringify(user)} SET PASSWORD '***'`,
   );
-  if (result.kind === "done") for (const note of result.notes ?? []) context.warn(note);
+  if (result.kind === "done") for (const note of result.notes ?? []) context.warn(noteText(note));
   if (isOpen && user === ROOT_USER) context.warn("root now has a password, so all clients must log in");
 }
 

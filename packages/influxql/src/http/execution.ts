@@ -159,7 +159,7 @@ export class Execution {
     const perform: StatementContext["perform"] = async (sql, shownAs) => {
       const tree = typeof sql === "string" ? await caller.node.sessions.parse(session, sql) : sql;
       const result = await run.perform(tree, shownAs);
-      if (result.kind === "done") result.undoNotes?.forEach(note);
+      if (result.kind === "done") for (const { kind, text } of result.notes ?? []) if (kind === "undo") note(text);
       return result;
     };
     return {

@@ -1,5 +1,5 @@
 import { type Clock, Deadline, msText, type Pacer, RingtideError, type Timer } from "@ringtide/common";
-import { NO_SERIES, type QueryStatement, type ResultSet } from "@ringtide/query";
+import { isAboutMissingSeries, noteText, type QueryStatement, type ResultSet } from "@ringtide/query";
 import type { ListedStatement, Session, SessionService, StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 
@@ -114,7 +114,7 @@ export class StatementRun {
     // SHOW covers all databases or all policies of one. Other statements lose nothing if some of those are hidden.
     if (!this.#parts.isShow && statement.kind === "summary" && statement.of === "databases") return rows;
     // InfluxQL says nothing about names without series, and these hints are in terms of SQL.
-    for (const note of rows.notes ?? []) if (!note.startsWith(NO_SERIES)) this.warn(note);
+    for (const note of rows.notes ?? []) if (!isAboutMissingSeries(note)) this.warn(noteText(note));
     return rows;
   }
 

@@ -1,4 +1,5 @@
 import { asRingtideError, assert, RingtideError } from "@ringtide/common";
+import { noteText } from "@ringtide/query";
 import { columnFromValues, DataType } from "@ringtide/tsfile";
 import type { SelectInto } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
@@ -23,7 +24,7 @@ export async function* selectInto(statement: SelectInto, context: StatementConte
       written += result.affected;
       merged += result.mergedRows ?? 0;
       expired += result.expired?.rows ?? 0;
-      for (const note of result.notes ?? []) context.warn(note);
+      for (const note of result.notes ?? []) context.warn(noteText(note));
     }
   } catch (error) {
     throw explained(asRingtideError(error), written);

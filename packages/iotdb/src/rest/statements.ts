@@ -1,5 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type HttpResponse, notesHeader } from "@ringtide/http";
+import { noteText } from "@ringtide/query";
 import { ownPath, type Statement } from "@ringtide/sql";
 import { isQuery, writesAndReturnsRows } from "../queries.ts";
 import { selectOf, seriesItem } from "../selects.ts";
@@ -59,9 +60,10 @@ async function executeNonQuery(call: Call, sql: string): Promise<HttpResponse> {
   const result = await call.perform(statement, sql);
   if (result.kind === "rows") await result.rows.batches[Symbol.asyncIterator]().return?.();
   calls.done("write", sinceMs);
-  if (result.kind === "rows") return success(statement.kind === "undoDeletion" ? result.rows.notes : []);
+  if (result.kind === "rows") return success(statement.kind === "undoDeletion" ? result.rows.notes?.map(noteText) : []);
   // Existing programs may compare the message of a deletion with SUCCESS_STATUS.
-  const { notes = [], undoNotes = [] } = result;
-  const response = success(notes.filter((note) => !undoNotes.includes(note)));
+  const { notes = [] } = result;
+  const response = success(notes.filter(({ kind }) => kind !== "undo").map(noteText));
+  const undoNotes = notes.filter(({ kind }) => kind === "undo").map(noteText);
   return { ...response, headers: { ...response.headers, ...notesHeader(undoNotes) } };
 }

@@ -22,7 +22,6 @@ import {
 } from "@ringtide/sql";
 import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@ringtide/tsfile";
 import { measurementsIn, namesOf } from "../bind/names.ts";
-import { WINDOWS_END_EARLY } from "../bind/prepare.ts";
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
 import { coveredRange, HeldPlanner, usesHeldValues } from "../plan/held.ts";
@@ -135,10 +134,7 @@ export function hintOnEndedHistory(checked: CheckedSelect): Promise<string | und
   if (run.options.isStored === true) return undefined;
   const range = rangeOf(select, now);
   // A range that ends with `today()` counts nearly as much of the silence.
-  if (
-    range.to < now - ticksOf(MIN_SILENCE_MS, precision) ||
-    run.notes.some((note) => note.startsWith(WINDOWS_END_EARLY))
-  )
+  if (range.to < now - ticksOf(MIN_SILENCE_MS, precision) || run.notes.some(({ kind }) => kind === "windowsEndEarly"))
     return undefined;
   const calls = growingAggregatesOf(select, range);
   const hasOpenWindows =

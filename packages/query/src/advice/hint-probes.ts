@@ -31,7 +31,7 @@ const MAX_PREVIEW_BATCHES = 256;
 /** The time limit for all probes of one query. */
 const MAX_PROBE_MS = 1000;
 const SAMPLE_ROWS = 256;
-const NO_TIME_SERIES = /^no series (?:match )?\S+\.time(?:stamp)?(?:$|[,:])/i;
+const TIME_SERIES = /\.time(?:stamp)?$/i;
 const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
 
 export interface CheckedSelect {
@@ -278,7 +278,7 @@ export function suggest(
     // With ALIGN BY DEVICE, the item `time` always names a series, and is a column of nulls if there is none.
     const hasTimeSeries =
       original.items.some(({ expression }) => isTimeName(expression)) &&
-      !notes.some((note) => NO_TIME_SERIES.test(note));
+      !notes.some(({ path = "" }) => TIME_SERIES.test(path));
     const times =
       clause === "" || hasTimeSeries ? [] : parsed.items.map(({ expression }) => expression).filter(isTimeName);
     const timeEdits = times.flatMap(seriesIn).map(({ place }) => ({ place, name: "to_timestamp", argument: place }));

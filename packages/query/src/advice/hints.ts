@@ -38,6 +38,7 @@ import type { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
+import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { coveredRange, filtersDevices, usesHeldValues } from "../plan/held.ts";
 import { countsMixedRuns } from "../plan/outer-query.ts";
@@ -98,13 +99,14 @@ export function runWithHints(run: QueryRun, select: SelectStatement, plan: Plan)
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   const decreases = suspects?.hasCounters === true ? new DecreaseObserver(run) : undefined;
   return runPlan(run, plan, decreases ?? NOTES_OBSERVER).then(async (rows) => {
-    const hints = fraction === undefined ? [] : [hintOnFraction(fraction)];
+    const hints = fraction === undefined ? [] : [hintNote(hintOnFraction(fraction))];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
       const checked = { run, select, probes: new Probes(run, runWithNotes), plan };
-      hints.push(...(await checkStatement(checked)));
+      hints.push(...(await checkStatement(checked)).map(hintNote));
       const joint = await hintOnJointDevices(checked);
-      let hint = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
+      const text = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
+      let hint = optionalHint(text);
       if (suspects !== undefined && rows.foundNothing !== true) {
         const inspection = { ...checked, suspects, preview: new Preview(rows), joint, decreases };
         const empty = await findEmptyItems(inspection, new Probes(run, runWithNotes));
@@ -115,7 +117,7 @@ export function runWithHints(run: QueryRun, select: SelectStatement, plan: Plan)
     }
     decreases?.stop();
     // Hints come last, because some notes are added only if there is no other.
-    for (const hint of hints) run.notes.push(`hint: ${hint}`);
+    run.notes.push(...hints);
     return { ...rows, batches };
   });
 }
@@ -218,16 +220,21 @@ async function findEmptyItems(inspection: Inspection, probes: Probes): Promise<R
   return empty;
 }
 
-async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
+function optionalHint(text: string | undefined): Note | undefined {
+  return text === undefined ? undefined : hintNote(text);
+}
+
+async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Promise<Note | undefined> {
   const { suspects, preview, joint } = inspection;
-  if (preview.failure !== undefined) return joint;
-  let hint = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
-  hint ??= joint ?? (await hintOnMixedDevices(inspection));
+  if (preview.failure !== undefined) return optionalHint(joint);
+  const text = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
+  if (text !== undefined) return { kind: "differentTimes", level: "hint", text };
+  let hint = joint ?? (await hintOnMixedDevices(inspection));
   if (empty.size === 0) hint ??= await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection));
   if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
-  return hint;
+  return optionalHint(hint);
 }
 
 function isValueColumn(column: RowColumn): boolean {

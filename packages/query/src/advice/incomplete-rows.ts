@@ -6,6 +6,7 @@ import type { QueryRun } from "../coordinator/reply.ts";
 import { splitLastNode } from "../expressions/held.ts";
 import type { Findings } from "../findings.ts";
 import type { ComputedItem, ComputeStep, Step } from "../model.ts";
+import { hintNote, type Note } from "../note.ts";
 import type { ComputedColumn, InputObserver } from "../operators/compute.ts";
 import { partitioned } from "../partitions.ts";
 import type { FindingSummary } from "./hint-probes.ts";
@@ -116,13 +117,15 @@ class RowCounter {
   }
 }
 
-export function hintOnIncompleteRows({ run, select, example }: FindingSummary): string | undefined {
+export function hintOnIncompleteRows({ run, select, example }: FindingSummary): Note | undefined {
   // An empty result has got its hint before the rows.
-  if (run.notes.some((note) => note.includes(DIFFERENT_TIMES))) return undefined;
+  if (run.notes.some(({ kind }) => kind === "differentTimes")) return undefined;
   const [incomplete, all] = example.values;
   const advice =
     example.kind === SKIPPED_AMOUNT
       ? adviceOnSums(run, select)
       : `${HOLD_ONE_OPERAND}. For a mean over time, use time_weighted_avg`;
-  return `hint: ${example.measurement} is null in ${incomplete} of ${all} rows, because its series ${DIFFERENT_TIMES}. ${advice}`;
+  return hintNote(
+    `${example.measurement} is null in ${incomplete} of ${all} rows, because its series ${DIFFERENT_TIMES}. ${advice}`,
+  );
 }

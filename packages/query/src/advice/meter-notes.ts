@@ -5,17 +5,20 @@ import { type Call, callsIn, expressionsOf, levelsOf, type SelectStatement, seri
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import { hintNote, type Note, plainNote, warningNote } from "../note.ts";
 import { DEFECTS } from "../operators/meters/rules.ts";
 import { timeRangeOf } from "../plan/select.ts";
 import { type FindingSummary, suggest } from "./hint-probes.ts";
 
-export function noteOnDefects({ select, findings, example, place }: FindingSummary): string {
+export function noteOnDefects({ select, findings, example, place }: FindingSummary): Note {
   const counts = DEFECTS.map(() => 0);
   for (const { values } of findings) (counts[values[0] as number] as number) += values[1] as number;
   const total = counts.reduce((sum, count) => sum + count);
   const readings = `${findings.length === MAX_FINDINGS ? "at least " : ""}${total} ${total === 1 ? "reading" : "readings"}`;
   const kinds = DEFECTS.flatMap((name, at) => (counts[at] === 0 ? [] : `${name}: ${counts[at]}`)).join(", ");
-  return `consumption ignored ${readings} (${kinds}), such as ${place}. To list them, ${listingOf(select, example)}`;
+  return plainNote(
+    `consumption ignored ${readings} (${kinds}), such as ${place}. To list them, ${listingOf(select, example)}`,
+  );
 }
 
 function listingOf(select: SelectStatement, example: Finding): string {
@@ -52,14 +55,15 @@ export function readingsAfterExpiry(
   return oldest.filter(({ device }) => (floorOf(device) ?? MIN_TIME) > MIN_TIME);
 }
 
-export const MISSING_CONSUMPTION = "consumption is missing before";
-
-export function noteOnOldestReadings({ count, place }: FindingSummary): string {
-  return `${MISSING_CONSUMPTION} a meter's oldest reading, such as ${place} (${count} in total). Unless the meter is new, its earlier readings have expired: make the TTL longer than the time range plus the longest silence`;
+export function noteOnOldestReadings({ count, place }: FindingSummary): Note {
+  const text = `consumption is missing before a meter's oldest reading, such as ${place} (${count} in total). Unless the meter is new, its earlier readings have expired: make the TTL longer than the time range plus the longest silence`;
+  return { kind: "missingConsumption", level: "note", text };
 }
 
-export function warningOnSteps({ run, count, example, place }: FindingSummary): string {
-  return `warning: consumption may be too high: ${place} ${shownStep(run, example) ?? "rises"}, far more than the steps around it (${count} in total). Check these readings, and set 'maxRate' to the meter's highest real rate`;
+export function warningOnSteps({ run, count, example, place }: FindingSummary): Note {
+  return warningNote(
+    `consumption may be too high: ${place} ${shownStep(run, example) ?? "rises"}, far more than the steps around it (${count} in total). Check these readings, and set 'maxRate' to the meter's highest real rate`,
+  );
 }
 
 /** Returns undefined unless the caller has typed the statement: SHOW gives a run's notes to users who may not read its series. */
@@ -73,7 +77,7 @@ function shownReading(value: number): number {
   return Number.isInteger(value) ? value : Number(value.toPrecision(Math.fround(value) === value ? 8 : 12));
 }
 
-export function hintOnResets({ run, select, count, example, place }: FindingSummary): string {
+export function hintOnResets({ run, select, count, example, place }: FindingSummary): Note {
   const calls = expressionsOf(select).flatMap(callsIn);
   const edits = calls.flatMap(({ function: name, place: own }) =>
     name === "increase" && own !== undefined ? { place: { ...own, length: name.length }, text: "consumption" } : [],
@@ -82,5 +86,7 @@ export function hintOnResets({ run, select, count, example, place }: FindingSumm
   const isReplaceable = select.groupByRows === undefined && calls.every((call) => call.function !== "rate");
   const text = isReplaceable ? suggest(run, select, edits)?.text : undefined;
   const advice = text === undefined ? `use consumption(${example.measurement})` : `write: ${text}`;
-  return `hint: ${place} ${shownStep(run, example) ?? "decreases"}, which looks like a wrong reading or a replaced meter (${count} in total), but increase and rate count every decrease as a reset. For a meter, ${advice}`;
+  return hintNote(
+    `${place} ${shownStep(run, example) ?? "decreases"}, which looks like a wrong reading or a replaced meter (${count} in total), but increase and rate count every decrease as a reset. For a meter, ${advice}`,
+  );
 }

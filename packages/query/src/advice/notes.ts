@@ -2,10 +2,11 @@ import { PathPattern } from "@ringtide/common";
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
-import { addNote, hintOnKeys, NO_SERIES, noteOn, someSeries } from "../coordinator/missing-paths.ts";
+import { addNote, hintOnKeys, noMatch, noteOn, someSeries } from "../coordinator/missing-paths.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { tagKeysBelow } from "../coordinator/tag-lists.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
+import { type Note, plainNote } from "../note.ts";
 import { partitioned } from "../partitions.ts";
 import { replicaKeyOf } from "../plan/keys.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -61,19 +62,26 @@ async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<v
   for (const text of missing.slice(0, MAX_NOTES)) {
     const pattern = new PathPattern(text);
     // An exact path has one group, which has already been queried.
-    addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOnPattern(run, pattern));
+    addNote(run, pattern.isExact ? missingSeries(pattern.text) : await noteOnPattern(run, pattern));
   }
 }
 
+function missingSeries(path: string): Note {
+  return { kind: "missingSeries", level: "note", text: `no series ${path}`, path };
+}
+
 /** Users of other databases write a tag like a column, as in `WHERE host = 'web1'`. */
-async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
+async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<Note | undefined> {
   const name = pattern.nodes.at(-1) ?? "";
   const mayBeTag = pattern.nodes.at(-2) === "**";
   if (mayBeTag && (await tagKeysBelow(run, parentOf(pattern.nodes))).has(name))
-    return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`;
+    return noMatch(`no series match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`, pattern.text);
   const own = mayBeTag ? ownSeriesOf(pattern) : undefined;
   if (own !== undefined && (await someSeries(run, [own.text], 1)).length > 0)
-    return `${NO_SERIES} match ${pattern.path}: write FROM ${parentOf(own.nodes)} for the series of that device itself`;
+    return noMatch(
+      `no series match ${pattern.path}: write FROM ${parentOf(own.nodes)} for the series of that device itself`,
+      pattern.path,
+    );
   return noteOn(run, pattern);
 }
 
@@ -112,7 +120,9 @@ async function noteUntagged(
   const device = parentOf(omitted);
   addNote(
     run,
-    `${omitted.join(".")} has no tags in its path and is left out: to include it, write FROM ${device}, ${device}.**`,
+    plainNote(
+      `${omitted.join(".")} has no tags in its path and is left out: to include it, write FROM ${device}, ${device}.**`,
+    ),
   );
 }
 
@@ -120,7 +130,7 @@ async function noteUntagged(
 async function noteUnchosen(run: QueryRun, missing: readonly string[], condition: Predicate): Promise<void> {
   const { path, nodes } = new PathPattern(missing[0] ?? "root");
   const note = (hint: string | undefined) =>
-    addNote(run, `${NO_SERIES} match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`);
+    addNote(run, noMatch(`no series match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`));
   const known = await tagKeysBelow(run, path);
   if (known.size > 0) return note(hintOnKeys(known, leafSeries(condition).flat()));
   const device = parentOf(nodes);
@@ -141,9 +151,13 @@ export async function noteMeasurements(
   for (const name of names.slice(0, MAX_NAMES)) {
     if (run.notes.length >= MAX_NOTES) return;
     if (await exists(from.map((path) => `${path}.${name}`))) continue;
+    const missing = `${device}.${name}`;
     if (!device.includes("**") && (await exists([`${device}.**.${name}`])))
-      return addNote(run, `${NO_SERIES} match ${device}.${name}: write FROM ${device}.** for the devices below it`);
-    await noteMissing(run, [`${device}.${name}`]);
+      return addNote(
+        run,
+        noMatch(`no series match ${missing}: write FROM ${device}.** for the devices below it`, missing),
+      );
+    await noteMissing(run, [missing]);
   }
 }
 
@@ -153,7 +167,7 @@ async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: rea
   const known = new Set<string>();
   for (const path of from) for (const key of await tagKeysBelow(run, path)) known.add(key);
   const hint = hintOnKeys(known, keys);
-  if (hint !== undefined) addNote(run, `series of ${from.join(", ")}: ${hint}`);
+  if (hint !== undefined) addNote(run, plainNote(`series of ${from.join(", ")}: ${hint}`));
 }
 
 /**
@@ -186,7 +200,7 @@ export async function notedBatches(
     alignByTags?.keys.filter((key, at) => replicaKeyOf(key, select) === key && (foundNothing || values?.[at] === "")) ??
     [];
   if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
-  const hasOnlyHints = (): boolean => run.notes.every((note) => note.startsWith("hint: "));
+  const hasOnlyHints = (): boolean => run.notes.every(({ level }) => level === "hint");
   if (keys.length > 0 && (set !== undefined || hasOnlyHints())) await noteUnknownKeys(run, paths, keys);
   if (tagCondition === undefined && hasOnlyHints())
     await noteUntagged(

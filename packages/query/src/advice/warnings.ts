@@ -8,6 +8,7 @@ import { formatTimestamp, levelsOf, type SelectStatement } from "@ringtide/sql";
 import { adviceOnQuotedText, doubleQuotedTexts } from "../bind/quoted-names.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import { hintNote, type Note } from "../note.ts";
 import { notesOnRounding } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
@@ -62,19 +63,19 @@ function hintOnQuotedText({ run, select, probes }: CheckedSelect): Promise<strin
   return find();
 }
 
-/** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
-const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
+/** The note for each kind of finding. A hint goes only to callers that accept hints. */
+const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => Note | undefined>> = {
   [DOUBTFUL_STEP]: warningOnSteps,
   [OLDEST_READING]: noteOnOldestReadings,
   [METER_DEFECT]: noteOnDefects,
   [DOUBTFUL_RESET]: hintOnResets,
   [SKIPPED_AMOUNT]: hintOnIncompleteRows,
   [SKIPPED_ROWS]: hintOnIncompleteRows,
-  [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,
+  [LONG_RUN]: (summary) => hintNote(hintOnRuns(summary)),
 };
 
 /** Returns the notes about the points that the query has read so far. */
-export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly string[] {
+export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly Note[] {
   if (run.findings.all.length === 0) return [];
   const { precision, zone, sql, isStored = false } = run.options;
   const notes = [...notesOnRounding(run.findings)];
@@ -86,7 +87,7 @@ export function notesOnFindings(run: QueryRun, select: SelectStatement): readonl
     const count = `${reported.length === MAX_FINDINGS ? "at least " : ""}${findings.length}`;
     const place = `${seriesOf(example)} at ${formatTimestamp(example.time, precision, zone)}`;
     const note = noteOn({ run, select, findings, count, example, place });
-    if (note !== undefined && (sql !== undefined || isStored || !note.startsWith("hint: "))) notes.push(note);
+    if (note !== undefined && (sql !== undefined || isStored || note.level !== "hint")) notes.push(note);
   }
   return notes;
 }

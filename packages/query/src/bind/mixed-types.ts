@@ -3,10 +3,11 @@ import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, typeName } from "@ringtide/tsfile";
 import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
-import { NO_SERIES, withShortPaths } from "../coordinator/missing-paths.ts";
+import { withShortPaths } from "../coordinator/missing-paths.ts";
 import { plainFragment, QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
+import type { Note } from "../note.ts";
 import { OTHER_TYPE_REASON } from "../operators/common-type.ts";
 import { choiceByTags, devicesOf, groupsOf, pathTagsOf, patternsOfPath, readPaths } from "../plan/select.ts";
 import {
@@ -252,7 +253,7 @@ function needsSeveralTypes({ text, expressions, keys }: CountedPath): boolean {
 function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
   const distinct = new Map(skips.map((skip) => [skip.series.path, skip]));
   const groups = Map.groupBy(distinct.values(), ({ series, reason }) => `${series.type} ${reason}`);
-  const described = Array.from(groups.values(), (group) => {
+  const described = Array.from(groups.values(), (group): Note => {
     const { series: first, reason } = group[0] as Skip;
     const count = countOf(group.map(({ series }) => series));
     const examples = group
@@ -260,18 +261,14 @@ function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
       .sort()
       .slice(0, MAX_EXAMPLES);
     const more = count > examples.length ? ` and ${count - examples.length} more` : "";
-    const note = `skipped ${count} ${typeName(first.type)} series (${examples.join(", ")}${more}): ${REASONS[reason]}`;
-    return { note, reason };
-  });
-  const skipNotes = described.map(({ note }) => note).sort();
-  const losses = described.flatMap(({ note, reason }) => (reason === "outnumbered" ? note : [])).sort();
-  const misleading = new Set(Array.from(distinct.keys(), (path) => `${NO_SERIES} ${path}`));
-  const others = result.notes?.filter((note) => !misleading.has(note)) ?? [];
+    const text = `skipped ${count} ${typeName(first.type)} series (${examples.join(", ")}${more}): ${REASONS[reason]}`;
+    return { kind: reason === "outnumbered" ? "outnumberedType" : "unsuitableType", level: "note", text };
+  }).sort((a, b) => (a.text < b.text ? -1 : 1));
+  // A skipped series would otherwise also be reported as missing.
+  const others = result.notes?.filter(({ kind, path = "" }) => kind !== "missingSeries" || !distinct.has(path)) ?? [];
   return {
     ...result,
-    notes: [...skipNotes, ...others],
-    skipNotes,
-    losses: () => [...losses, ...(result.losses?.() ?? [])],
+    notes: [...described, ...others],
     skipped: new Set(skips.flatMap(({ keys }) => keys)),
   };
 }

@@ -49,9 +49,6 @@ interface PreparedSelect {
   readonly plan: Plan;
 }
 
-/** Begins the note for windows that do not continue until now. */
-export const WINDOWS_END_EARLY = "the windows end at the last point";
-
 /** GROUP BY time() without an upper bound ends now. If that takes too many windows, it ends with the data instead. */
 export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
   try {
@@ -72,9 +69,11 @@ export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPl
     if (isEmptyRange(times)) throw error;
     const bounded = { ...asked, where: withinRange(asked.where, { from: MIN_TIME, to: times.to }) };
     const prepared = await prepareAsWritten(run, bounded, runPlan);
-    run.notes.push(
-      `${WINDOWS_END_EARLY}, ${formatTimestamp(times.to, precision, zone)}, because there are too many until now: for another end, add time < … to WHERE`,
-    );
+    run.notes.push({
+      kind: "windowsEndEarly",
+      level: "note",
+      text: `the windows end at the last point, ${formatTimestamp(times.to, precision, zone)}, because there are too many until now: for another end, add time < … to WHERE`,
+    });
     return prepared;
   }
 }

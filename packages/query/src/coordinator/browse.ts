@@ -1,6 +1,7 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import type { Search } from "@ringtide/sql";
 import type { Operation } from "../model.ts";
+import { plainNote } from "../note.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
 import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
@@ -49,9 +50,11 @@ async function checkKey(run: QueryRun, path: string, key: string, replies: reado
     throw new RingtideError("PROPERTY_INVALID", message, { details: { rule: "unknownTag", key } satisfies BrokenRule });
   const isInPaths = (await tagKeysBelow(run, path)).has(key);
   run.notes.push(
-    isInPaths
-      ? `${key} is a tag in paths, and this search finds only stored tags: use SELECT or SHOW TAG VALUES`
-      : message,
+    plainNote(
+      isInPaths
+        ? `${key} is a tag in paths, and this search finds only stored tags: use SELECT or SHOW TAG VALUES`
+        : message,
+    ),
   );
 }
 

@@ -4,6 +4,7 @@ import { MIN_TIME } from "@ringtide/tsfile";
 import { joinsRows } from "../expressions/operands.ts";
 import { isMeter } from "../held-model.ts";
 import type { ResultInput, ResultsMerge, Rows, RowsPlan, Source, Step } from "../model.ts";
+import { distinctNotes } from "../note.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import {
   arrangeColumns,
@@ -195,7 +196,7 @@ async function runInputs(
     results.push(hasNotes ? await observer.beforeStep(rows, { kind: "setNotes", statement }, context) : rows);
   }
   // The inputs read the same paths, and so repeat each other's notes.
-  query.notes.push(...new Set(query.notes.splice(0)));
+  query.notes.push(...distinctNotes(query.notes.splice(0)));
   return { found: [], ...readResults(results, merge, query) };
 }
 

@@ -11,6 +11,7 @@ import {
 import { DataType, type Value, valuesIn } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ResultSet } from "../api.ts";
 import type { Operation } from "../model.ts";
+import { type Note, plainNote, warningNote } from "../note.ts";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { timeRangesOf } from "../plan/time-ranges.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
@@ -35,7 +36,7 @@ export async function explainDeletion(
   run: QueryRun,
   { deletion, onlyNotes }: ExplainDeletionStatement,
 ): Promise<ResultSet> {
-  run.notes.push(...notesOnTagNodes(deletion));
+  run.notes.push(...notesOnTagNodes(deletion).map(plainNote));
   await checkTagKeys(run, deletion);
   run.notes.push(...(await run.followUp((own) => notesOnUntagged(own, deletion))));
   const rows = onlyNotes ? [] : [await countsOf(run, deletion)];
@@ -69,11 +70,13 @@ async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise
   const hint = hintOnKeys(known, keys);
   if (hint !== undefined)
     run.notes.push(
-      `a missing tag equals the empty string. Of the series in the path, ${known.size === 0 ? "none has tags" : hint}`,
+      plainNote(
+        `a missing tag equals the empty string. Of the series in the path, ${known.size === 0 ? "none has tags" : hint}`,
+      ),
     );
 }
 
-async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Promise<readonly string[]> {
+async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Promise<readonly Note[]> {
   if (tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
   let example: string | undefined;
   let count = 0;
@@ -85,7 +88,9 @@ async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Prom
     }
   if (example === undefined) return [];
   return [
-    `warning: the condition matches ${count} series, such as ${example}, only for lack of a tag that older series of the same device have. Tags from ALTER TIMESERIES, or from releases up to 0.5.0, are not inherited. To keep such series, run ALTER DEVICE … UPSERT TAGS first; if they are already deleted, run UNDO DELETION before that`,
+    warningNote(
+      `the condition matches ${count} series, such as ${example}, only for lack of a tag that older series of the same device have. Tags from ALTER TIMESERIES, or from releases up to 0.5.0, are not inherited. To keep such series, run ALTER DEVICE … UPSERT TAGS first; if they are already deleted, run UNDO DELETION before that`,
+    ),
   ];
 }
 
@@ -161,7 +166,7 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
       sums = sums.map((sum, at) => sum + (counts[at] as bigint));
     }
   const isComplete = sums.pop() === 0n;
-  if (!isComplete) run.notes.push(`counting stopped after ${sums[0]} devices: the statement deletes more`);
+  if (!isComplete) run.notes.push(plainNote(`counting stopped after ${sums[0]} devices: the statement deletes more`));
   return [...sums, isComplete];
 }
 

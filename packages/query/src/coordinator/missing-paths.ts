@@ -2,13 +2,11 @@
 
 import { editDistance, PathPattern, splitPath } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
+import type { Note } from "../note.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { computationIn } from "../series.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
-
-/** The prefix of every note about an unmatched path. Notes are plain strings, so callers recognize these by it. */
-export const NO_SERIES = "no series";
 
 /** How many series each group lists as candidates for a name that was not found. */
 const SERIES_A_GROUP = 512;
@@ -23,7 +21,7 @@ export function withShortPaths(note: string): string {
 /** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */
 export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly string[]): Promise<void> {
   const hint = hintOnKeys(await tagKeysBelow(run, path), keys);
-  if (hint !== undefined) addNote(run, `${NO_SERIES} found below ${path}: ${hint}`);
+  if (hint !== undefined) addNote(run, noMatch(`no series found below ${path}: ${hint}`));
 }
 
 /** Names the first of the keys that is not among the path's `known` keys, and suggests a correction. */
@@ -35,8 +33,12 @@ export function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]):
   return `none has a tag ${unknown || "''"}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
 }
 
-export function addNote(run: QueryRun, note: string | undefined): void {
-  if (note !== undefined && !run.notes.includes(note)) run.notes.push(note);
+export function noMatch(text: string, path?: string): Note {
+  return { kind: "noMatch", level: "note", text, ...(path !== undefined && { path }) };
+}
+
+export function addNote(run: QueryRun, note: Note | undefined): void {
+  if (note !== undefined && run.notes.every(({ text }) => text !== note.text)) run.notes.push(note);
 }
 
 /** Adds a note if no group has a result for a SHOW or COUNT path. It only peeks, so no rows are consumed. */
@@ -47,7 +49,7 @@ export async function noteNothing(run: QueryRun, path: string, replies: readonly
 }
 
 /** Returns a note that names the first missing node and suggests a correction, or undefined if the path exists. */
-export async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
+export async function noteOn(run: QueryRun, pattern: PathPattern): Promise<Note | undefined> {
   const { nodes, exactPrefix } = pattern;
   const exact = exactPrefix.slice(0, MAX_NODES);
   // All databases matter only if the first name is wrong.
@@ -61,12 +63,13 @@ export async function noteOn(run: QueryRun, pattern: PathPattern): Promise<strin
   const there = new Set(around.flatMap((path) => (agreeing(nodes, path) === depth ? (path[depth] ?? []) : [])));
   const computed = isBelow ? undefined : computationIn(name);
   if (computed?.split(" ").every((part) => /^(?:\W|\d+$)/.test(part) || there.has(part)))
-    return `${NO_SERIES} match ${name}, did you mean ${computed}?`;
+    return noMatch(`no series match ${name}, did you mean ${computed}?`, name);
   const meant = closestName(nodes[depth], there);
   const better = meant === undefined ? undefined : nodes.with(depth, meant).slice(0, isBelow ? depth + 1 : undefined);
   const hint = better === undefined ? "" : `, did you mean ${better.join(".")}?`;
-  const note = `${NO_SERIES} ${isBelow ? "below" : "match"} ${name}${hint}`;
-  return computed === undefined ? note : `${note}${better === undefined ? "." : ""} To compute, write ${computed}`;
+  const text = `no series ${isBelow ? "below" : "match"} ${name}${hint}`;
+  const advice = computed === undefined ? "" : `${better === undefined ? "." : ""} To compute, write ${computed}`;
+  return noMatch(text + advice, isBelow ? undefined : name);
 }
 
 /** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */

@@ -13,6 +13,7 @@ import {
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
+import type { Note } from "../note.ts";
 import { GroupStream, type StreamingRun } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
@@ -87,8 +88,8 @@ export class QueryRun {
   /** Aborted when the caller aborts or the query ends. */
   readonly signal: AbortSignal;
   readonly pacer: QueryPacer;
-  /** Hints for the user, returned with the result. */
-  readonly notes: string[] = [];
+  /** Returned with the result. */
+  readonly notes: Note[] = [];
   readonly findings: Findings = new Findings();
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;

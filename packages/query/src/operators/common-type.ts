@@ -12,6 +12,7 @@ import {
 } from "@ringtide/tsfile";
 import type { Findings } from "../findings.ts";
 import type { Source } from "../model.ts";
+import type { Note } from "../note.ts";
 
 export const OTHER_TYPE_REASON = "other devices have this measurement with another type. Query them separately";
 
@@ -99,11 +100,10 @@ function noteOnRounding(measurements: readonly string[]): string {
 }
 
 /** Returns one note if rounding has changed the rows so far. */
-export function notesOnRounding(findings: Findings): readonly string[] {
+export function notesOnRounding(findings: Findings): readonly Note[] {
   if (!findings.has(ROUNDED_INTEGERS)) return [];
-  return [
-    noteOnRounding(findings.all.flatMap(({ kind, measurement }) => (kind === ROUNDED_INTEGERS ? measurement : []))),
-  ];
+  const measurements = findings.all.flatMap(({ kind, measurement }) => (kind === ROUNDED_INTEGERS ? measurement : []));
+  return [{ kind: "roundedIntegers", level: "note", text: noteOnRounding(measurements) }];
 }
 
 /** True for the aggregates that use only the timestamps of points, and can therefore combine series of any types. */

@@ -2,6 +2,7 @@ import type { SeriesOrder } from "../api.ts";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { Findings } from "../findings.ts";
 import type { ResolvedSeries, Source } from "../model.ts";
+import type { Note } from "../note.ts";
 
 /** The context of the coordinator's steps. */
 export interface StepContext {
@@ -12,8 +13,8 @@ export interface StepContext {
   readonly pacer: QueryPacer;
   /** Reorders series from path order into the order that the client expects. */
   readonly inOrder: SeriesOrder;
-  /** Hints for the user, returned with the result. */
-  readonly notes: string[];
+  /** Returned with the result. */
+  readonly notes: Note[];
   readonly findings: Findings;
 }
 

@@ -18,6 +18,7 @@ import type { SeriesOrder } from "../api.ts";
 import { batchBytes, textBytes, textColumn } from "../columns.ts";
 import { LastBatch } from "../last-points.ts";
 import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
+import { plainNote } from "../note.ts";
 import { noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 
@@ -177,7 +178,7 @@ async function withAliases(
   }
   for (const { alias, series } of items)
     if (alias !== undefined && series > 1)
-      notes.push(`alias ${alias} matches ${series} series, so they keep their paths`);
+      notes.push(plainNote(`alias ${alias} matches ${series} series, so they keep their paths`));
   return (async function* () {
     for (const { batch, itemsOf } of held) yield renamed(batch, itemsOf);
   })();

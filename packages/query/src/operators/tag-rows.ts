@@ -14,6 +14,7 @@ import type { DialectRules, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { plainNote } from "../note.ts";
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
@@ -73,7 +74,7 @@ export class TagColumns {
  */
 export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
-  if (source.compared.length > 0 && source.rules.hasNotes) run.notes.push(JOINT_FILTER);
+  if (source.compared.length > 0 && source.rules.hasNotes) run.notes.push(plainNote(JOINT_FILTER));
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
   const columns = new TagColumns(step);
   const groups = new Map<string, TagGroup>();

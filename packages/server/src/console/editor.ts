@@ -2,6 +2,7 @@
 
 import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, trimSql } from "@ringtide/common";
 import type { EditorCompletions, EditorDeletion, EditorStatement, EditorStatements } from "@ringtide/proto";
+import { noteText } from "@ringtide/query";
 import { changesNothing } from "@ringtide/session";
 import { complete, findStatements, mayNeedConfirmation, warningBefore, withoutPasswords } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
@@ -113,7 +114,7 @@ async function deletionOf(request: ConsoleRequest): Promise<EditorDeletion> {
     if (result.kind !== "rows") return { rows, notes: [] };
     for await (const batch of result.rows.batches)
       for (let row = 0; row < batch.rows; row++) rows.push(batch.columns.map((column) => valueAt(column, row)));
-    return { rows, notes: result.rows.notes ?? [] };
+    return { rows, notes: (result.rows.notes ?? []).map(noteText) };
   });
   return warning === undefined ? {} : { warning };
 }

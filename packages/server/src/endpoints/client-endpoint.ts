@@ -29,6 +29,7 @@ import {
   RingRequest,
   SESSION_KEY,
 } from "@ringtide/proto";
+import { noteText } from "@ringtide/query";
 import {
   type CallCounts,
   callerOf,
@@ -240,7 +241,7 @@ async function* execute(
       return;
     }
     calls.done("write", sinceMs, statement.kind === "insert" ? statement.rows.length : 0);
-    const notes = [...(result.notes ?? [])];
+    const notes = (result.notes ?? []).map(noteText);
     yield encodeMessage(ExecuteResponse, {
       header: { columns: [], hasTime: false, descending: false, operation: "done", notes },
     });

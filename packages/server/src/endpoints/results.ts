@@ -1,5 +1,5 @@
 import { type ExecuteRequest, ExecuteResponse, encodeMessage, type Init } from "@ringtide/proto";
-import { LastBatch } from "@ringtide/query";
+import { LastBatch, lossesOf, noteText } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
 import {
   blockOf,
@@ -36,8 +36,8 @@ export async function* sendRows(
         hasTime: rows.hasTime,
         descending: rows.descending,
         operation: rows.operation,
-        notes: [...(rows.notes ?? [])],
-        losses: { notes: [...(rows.losses?.() ?? [])] },
+        notes: (rows.notes ?? []).map(noteText),
+        losses: { notes: lossesOf(rows).map(noteText) },
         fallback: result.fallback ?? {},
         lastNames: rows.lastNames === undefined ? null : sentNames(rows.lastNames, request, newestEncoder),
       },
@@ -61,8 +61,8 @@ export async function* sendRows(
         affected: 0,
         expired: expired?.rows,
         served: served(),
-        losses: { notes: [...(rows.losses?.() ?? [])] },
-        notes: [...(rows.finalNotes?.() ?? [])],
+        losses: { notes: lossesOf(rows).map(noteText) },
+        notes: (rows.finalNotes?.() ?? []).map(noteText),
       },
     });
   } finally {

@@ -1,5 +1,5 @@
 import { asRingtideError, withQuotedEnd } from "@ringtide/common";
-import { NO_SERIES } from "@ringtide/query";
+import { isAboutMissingSeries } from "@ringtide/query";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
@@ -29,7 +29,7 @@ export async function noteOnPath(
     );
     if (result.kind !== "rows") return undefined;
     for await (const { rows } of result.rows.batches) if (rows > 0) return undefined;
-    return result.rows.notes?.find((note) => note.startsWith(NO_SERIES)) ?? `${NO_SERIES} match ${path}`;
+    return result.rows.notes?.find(isAboutMissingSeries)?.text ?? `no series match ${path}`;
   } catch (error) {
     return `could not check whether any series match ${path}: ${asRingtideError(error).message}`;
   }

@@ -1,6 +1,7 @@
 import { ROOT_USER } from "@ringtide/cluster";
 import { asRingtideError, assert, hasCode, RingtideError } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
+import { noteText } from "@ringtide/query";
 import { abortOnFailedCheck, type Caller, type EndpointHost } from "@ringtide/session";
 import { type LastResult, watchLast } from "@ringtide/tsfile";
 import { errorJson } from "../sql-route/formats.ts";
@@ -104,7 +105,10 @@ export class LiveRoute implements UserRoute<Caller> {
       assert(result.kind === "rows", "SELECT LAST returns rows");
       calls.done("query", sinceMs);
       const { batches, notes = [] } = result.rows;
-      return { batches, notes: () => [...(consistency === "weak" ? [] : fallbackNotes(result)), ...notes] };
+      return {
+        batches,
+        notes: () => [...(consistency === "weak" ? [] : fallbackNotes(result)), ...notes.map(noteText)],
+      };
     };
     const events = watchLast(query, clock, live.everyMs, signal);
     const { value: snapshot } = await events.next();

@@ -2,6 +2,7 @@
 
 import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtide/common";
 import { type HttpResponse, notesHeader } from "@ringtide/http";
+import { lossesOf, noteText } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
 import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { ResultShape } from "@ringtide/tsfile/text";
@@ -37,13 +38,14 @@ export function fallbackNotes({ served }: RowsResult): readonly string[] {
 
 /** Says whether the result omits series, or has rounded values in the rows that were read so far. */
 export function inexactHeader({ rows }: RowsResult): Readonly<Record<string, string>> {
-  return (rows.losses?.() ?? []).length > 0 ? { "ringtide-inexact": "true" } : {};
+  return lossesOf(rows).length > 0 ? { "ringtide-inexact": "true" } : {};
 }
 
 /** Throws the errors that happen within the first piece of the result. */
 export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
   if (result.kind === "done") {
-    const { affected, notes = [] } = result;
+    const { affected } = result;
+    const notes = (result.notes ?? []).map(noteText);
     const { summary } = parts;
     const format = formatOf({ columns: [], hasTime: false }, parts.style);
     const headers = {
@@ -56,11 +58,15 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
   }
   const { rows } = result;
   const format = formatOf(shapeOf(result), parts.style);
-  const notes = () => [...(parts.notesFallback ? fallbackNotes(result) : []), ...format.notes(), ...(rows.notes ?? [])];
-  const allNotes = () => [...notes(), ...(rows.finalNotes?.() ?? [])];
+  const notes = () => [
+    ...(parts.notesFallback ? fallbackNotes(result) : []),
+    ...format.notes(),
+    ...(rows.notes ?? []).map(noteText),
+  ];
+  const allNotes = () => [...notes(), ...(rows.finalNotes?.() ?? []).map(noteText)];
   const pieces = piecesOf(rows.batches, format, allNotes, new Pacer(parts.clock));
   const first = await pieces.next();
-  const sent = first.done === true ? allNotes() : [...new Set([...notes(), ...(rows.losses?.() ?? [])])];
+  const sent = first.done === true ? allNotes() : [...new Set([...notes(), ...lossesOf(rows).map(noteText)])];
   const headers = { "content-type": format.contentType, ...notesHeader(sent), ...inexactHeader(result) };
   if (first.done === true) return { status: 200, headers, body: first.value };
   const body = bodyOf(first.value, pieces, format, parts);

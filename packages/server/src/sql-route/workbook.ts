@@ -2,6 +2,7 @@
 
 import { asRingtideError, counted, Pacer, RingtideError } from "@ringtide/common";
 import { type HttpResponse, notesHeader } from "@ringtide/http";
+import { noteText } from "@ringtide/query";
 import { formatTimestamp, isFixedOffset } from "@ringtide/sql";
 import { type ColumnBatch, lastValueOf, type Value } from "@ringtide/tsfile";
 import { type ResultShape, shownRow } from "@ringtide/tsfile/text";
@@ -91,7 +92,7 @@ export async function workbookResponse(result: RowsResult, parts: ResponseParts)
     }
   }
   const fallback = (): readonly string[] => (parts.notesFallback ? fallbackNotes(result) : []);
-  const sent = [...fallback(), ...(result.rows.notes ?? [])];
+  const sent = [...fallback(), ...(result.rows.notes ?? []).map(noteText)];
   return {
     status: 200,
     headers: { "content-type": WORKBOOK_TYPE, ...notesHeader(sent), ...inexactHeader(result) },
@@ -99,7 +100,9 @@ export async function workbookResponse(result: RowsResult, parts: ResponseParts)
     trailers: () => ({
       ...inexactHeader(result),
       ...notesHeader(
-        [...fallback(), ...sheet.notes, ...(result.rows.finalNotes?.() ?? [])].filter((note) => !sent.includes(note)),
+        [...fallback(), ...sheet.notes, ...(result.rows.finalNotes?.() ?? []).map(noteText)].filter(
+          (note) => !sent.includes(note),
+        ),
       ),
     }),
   };

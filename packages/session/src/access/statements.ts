@@ -8,7 +8,7 @@ import {
   type RequestId,
   RingtideError,
 } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { type Note, plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import type { AccessStatement, Grantee } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { ListStyle } from "../dialects/dialect.ts";
@@ -23,7 +23,7 @@ export type AccessChange = Exclude<AccessStatement, Listing>;
 
 interface ChangedAccess {
   readonly affected: number;
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
 }
 
 /** Executes the statements about users, roles and privileges. */
@@ -48,7 +48,8 @@ export class AccessStatements {
     const { affected } = await coordinator.writeMeta(request, command);
     if (command.kind === "setCredential" && command.user === principal.name)
       session.principal = { ...principal, credential: command.credential };
-    if (command.kind === "setCredential") return { affected, notes: this.tokens.notesOnNewPassword(command.user) };
+    if (command.kind === "setCredential")
+      return { affected, notes: this.tokens.notesOnNewPassword(command.user).map(plainNote) };
     return { affected, notes: command.kind === "grantPrivileges" ? notesOnIgnoredPaths(command) : [] };
   }
 
@@ -61,7 +62,7 @@ export class AccessStatements {
       const { affected } = await coordinator.writeMeta(request, { ...change, kind: "revokePrivileges", paths });
       await coordinator.catchUpMetaForWrite();
       const left = leftAfterRevoke(access, change, name);
-      return { affected, notes: left === undefined ? [] : [left] };
+      return { affected, notes: left === undefined ? [] : [plainNote(left)] };
     } catch (error) {
       const left = leftAfterRevoke(access, change, name);
       if (left === undefined || !hasCode(error, "ACCESS_NOT_FOUND")) throw error;
@@ -118,12 +119,14 @@ function meantBy({ privileges, paths }: Pick<PrivilegeChange, "privileges" | "pa
 }
 
 /** IoTDB scripts grant cluster-wide privileges on paths, so this cannot be an error. */
-function notesOnIgnoredPaths({ grantee, name, privileges, paths }: PrivilegeChange): readonly string[] {
+function notesOnIgnoredPaths({ grantee, name, privileges, paths }: PrivilegeChange): readonly Note[] {
   const clusterWide = privileges.filter((privilege) => !isPathPrivilege(privilege));
   if (clusterWide.length === 0 || paths.includes("root")) return [];
   const them = clusterWide.length === 1 ? "it" : "them";
   return [
-    `warning: the path has no effect on ${clusterWide.join(", ")}: ${grantee} ${name} now has ${them} for the whole cluster. If that is not intended, revoke ${them}`,
+    warningNote(
+      `the path has no effect on ${clusterWide.join(", ")}: ${grantee} ${name} now has ${them} for the whole cluster. If that is not intended, revoke ${them}`,
+    ),
   ];
 }
 

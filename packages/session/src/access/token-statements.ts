@@ -9,7 +9,7 @@ import {
   randomId,
   saltOf,
 } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { plainNote, type ResultSet } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { Session } from "../session.ts";
@@ -55,7 +55,7 @@ export class TokenStatements {
       ...(credential !== undefined && { salt: saltOf(credential) }),
     });
     const rows = showRows(["token", DataType.TEXT, [token]], ["expires", DataType.TEXT, [timeText(expiresMs, zone)]]);
-    return { ...rows, notes: ["store the token now: it cannot be shown again"] };
+    return { ...rows, notes: [plainNote("store the token now: it cannot be shown again")] };
   }
 
   async drop(

@@ -1,6 +1,6 @@
 import type { ClusterApi, ListedQuery } from "@ringtide/cluster";
 import { type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
-import { type ResultSet, valuesOfListed } from "@ringtide/query";
+import { plainNote, type ResultSet, valuesOfListed } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
 import { columnFromValues, DataType, eraOf, type Value } from "@ringtide/tsfile";
 import { showRows } from "../show-rows.ts";
@@ -31,7 +31,7 @@ export async function killQueries(cluster: ClusterApi, id: string | undefined) {
       "STATEMENT_UNKNOWN",
       ["No such query: SHOW QUERIES lists the running ones", ...notes].join("; "),
     );
-  return { affected: queries.length, notes };
+  return { affected: queries.length, notes: notes.map(plainNote) };
 }
 
 /** Implements SHOW QUERIES: the queries of all nodes, oldest first. */
@@ -56,7 +56,7 @@ export async function showAllQueries(cluster: ClusterApi, asked: QueriesAsked, n
   const batch = { rows: all.length, times, columns: columns.map(([, type, values]) => columnFromValues(type, values)) };
   const rows = chosenRows({ names: columns.map(([name]) => name), batch }, asked, now);
   const chosen = tableOf(rows.flatMap((row) => all[row] ?? []));
-  return { ...showRows(chosen.times, ...chosen.columns), notes };
+  return { ...showRows(chosen.times, ...chosen.columns), notes: notes.map(plainNote) };
 }
 
 /** Returns the indexes of the rows that remain after WHERE, ORDER BY, OFFSET and LIMIT. */

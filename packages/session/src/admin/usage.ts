@@ -1,6 +1,6 @@
 import type { ClusterApi } from "@ringtide/cluster";
 import { PathPattern, splitPath } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { plainNote, type ResultSet } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { StatementOf } from "../access/needs.ts";
@@ -41,5 +41,5 @@ export async function showUsage(
     column("unflushed points", ({ unflushedPoints }) => unflushedPoints),
     column("bytes", ({ bytes }) => bytes),
   );
-  return { ...result, notes };
+  return { ...result, notes: notes.map(plainNote) };
 }

@@ -18,7 +18,7 @@ import {
   type RequestId,
   RingtideError,
 } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { type Note, plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
@@ -100,7 +100,8 @@ export class Alerts {
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const statuses = await cluster.clusterStatus();
-    const warnings = receiver === undefined ? [NO_RECEIVER] : this.#checkReceiver(session, receiver, statuses);
+    const warnings =
+      receiver === undefined ? [plainNote(NO_RECEIVER)] : this.#checkReceiver(session, receiver, statuses);
     const order = {
       name,
       sql,
@@ -129,7 +130,10 @@ export class Alerts {
           },
     );
     const first = time(this.#parts.rules.of(order).schedule.first);
-    return { affected, notes: [...notes, ...(replacement?.notes ?? []), ...warnings, `its first run is at ${first}`] };
+    return {
+      affected,
+      notes: [...notes, ...(replacement?.notes ?? []), ...warnings, plainNote(`its first run is at ${first}`)],
+    };
   }
 
   async #findReplaced(session: Session, name: string, sql: string): Promise<StoredRule | undefined> {
@@ -155,7 +159,7 @@ export class Alerts {
     { principal }: Session,
     receiver: string,
     statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
-  ): readonly string[] {
+  ): readonly Note[] {
     const { cluster } = this.#options;
     const lacking = [...statuses].filter(
       ([, status]) => status !== undefined && status.alertReceivers?.names.includes(receiver) !== true,
@@ -171,7 +175,9 @@ export class Alerts {
     const advice = isOperator && error !== undefined ? `correct ${where} (${error})` : `add it to ${where}`;
     const others = names.length === 0 ? "" : `, or use one of: ${listed(names, MAX_LISTED)}`;
     return [
-      `warning: receiver ${receiver} is not defined on ${nodes}, which cannot deliver the alert: ${advice}${others}`,
+      warningNote(
+        `receiver ${receiver} is not defined on ${nodes}, which cannot deliver the alert: ${advice}${others}`,
+      ),
     ];
   }
 
@@ -204,7 +210,7 @@ export class Alerts {
       ["node", DataType.INT32, deliveries.map(() => cluster.self)],
       ["status", DataType.INT32, deliveries.map(({ status }) => status)],
     );
-    const failures = deliveries.flatMap(({ error }) => (error === undefined ? [] : [`warning: ${error}`]));
+    const failures = deliveries.flatMap(({ error }) => (error === undefined ? [] : [warningNote(error)]));
     return { ...rows, notes: [...failures, ...this.#checkReceiver(session, receiver, await cluster.clusterStatus())] };
   }
 
@@ -245,8 +251,8 @@ export class Alerts {
       ...rows,
       notes: [
         ...(rows.notes ?? []),
-        ...notesOnUnreadable("statements and errors", hidden),
-        ...this.access.notesOnHidden(session),
+        ...notesOnUnreadable("statements and errors", hidden).map(plainNote),
+        ...this.access.notesOnHidden(session).map(plainNote),
       ],
     };
   }
@@ -285,11 +291,15 @@ export class Alerts {
     return { ...rows, notes: this.#notesOnInstances(session, hidden) };
   }
 
-  #notesOnInstances(session: Session, hidden: ReadonlySet<string>): readonly string[] {
+  #notesOnInstances(session: Session, hidden: ReadonlySet<string>): readonly Note[] {
     const { cluster } = this.#options;
-    const notes = [...notesOnUnreadable("instances", [...hidden]), ...this.access.notesOnHidden(session)];
+    const notes = [...notesOnUnreadable("instances", [...hidden]), ...this.access.notesOnHidden(session)].map(
+      plainNote,
+    );
     if (!cluster.metaFreshness.hearsMajority)
-      notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
+      notes.push(
+        warningNote(`node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`),
+      );
     return notes;
   }
 

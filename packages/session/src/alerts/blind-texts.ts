@@ -1,6 +1,7 @@
 /* Describes the blind spots of a rule, for CREATE ALERT, SHOW ALERTS and `nodetool doctor`. */
 import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES } from "@ringtide/cluster";
 import { counted, durationText, msOfTicks } from "@ringtide/common";
+import { type Note, plainNote, warningNote } from "@ringtide/query";
 import { aggregatesLocf, callsIn, entryOf } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
@@ -66,7 +67,7 @@ export async function timestampNotes(
   { cluster, precision }: SessionServiceOptions,
   rule: Rule,
   query: WorkingQuery,
-): Promise<readonly string[]> {
+): Promise<readonly Note[]> {
   const { when, overTicks } = rule.statement;
   const now = cluster.time.nowTicks();
   const future = now + aheadTolerance(rule, precision);
@@ -87,12 +88,14 @@ export async function timestampNotes(
     );
     return `${counted(offsets.size, "device")}: ${listOf(named, offsets.size)}`;
   };
-  const notes: string[] = [];
+  const notes: Note[] = [];
   if (ahead.size > 0)
-    notes.push(`warning: the newest point is in the future for ${list(ahead, "ahead")}; ${ADVICE.ahead}`);
+    notes.push(warningNote(`the newest point is in the future for ${list(ahead, "ahead")}; ${ADVICE.ahead}`));
   if (old.size > 0)
     notes.push(
-      `the newest point is older than OVER for ${list(old, "ago")}; SHOW ALERTS will name those that send late`,
+      plainNote(
+        `the newest point is older than OVER for ${list(old, "ago")}; SHOW ALERTS will name those that send late`,
+      ),
     );
   return notes;
 }

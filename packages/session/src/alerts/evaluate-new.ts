@@ -1,6 +1,14 @@
 /* Checks a rule against the schema and the data before CREATE ALERT stores it. */
 import { asRingtideError, hasCode, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
-import { closestName, findMeasurements, type NamedSeries, OWN_RULES } from "@ringtide/query";
+import {
+  closestName,
+  findMeasurements,
+  type NamedSeries,
+  type Note,
+  OWN_RULES,
+  plainNote,
+  warningNote,
+} from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { shortestTtl } from "../continuous/source-ttl.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -27,13 +35,13 @@ export async function checkNewRule(
   rule: Rule,
   session: Session,
   request: StatementRequest,
-): Promise<readonly string[]> {
+): Promise<readonly Note[]> {
   // A TTL may just have been changed through another node.
   await options.cluster.coordinator.catchUpMetaForWrite();
   checkTtl(rule, options);
   const at = options.cluster.time.nowTicks();
   const run = { session, request: { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS }, at };
-  const notes: string[] = [];
+  const notes: Note[] = [];
   try {
     const trial = await evaluate(parts, rule, {
       ...run,
@@ -41,13 +49,13 @@ export async function checkNewRule(
       maxFired: MAX_EXAMPLES,
       ignoresSilence: false,
     });
-    notes.push(summaryOf(rule, trial));
+    notes.push(plainNote(summaryOf(rule, trial)));
     const warnings = await withRuleQuery(parts, rule, run, async (query) => [
       ...trial.warnings.filter((warning) => warning !== NO_INSTANCES),
       ...(await checkMeasurements(rule, query)),
       ...(await tagWarnings(rule, trial.matched > 0, query)),
     ]);
-    notes.push(...warnings.map((warning) => `warning: ${warning}`));
+    notes.push(...warnings.map(warningNote));
     if (rule.columns.length > 0)
       await withRuleQuery(parts, rule, run, async (query) => {
         const select = rule.selectAt(at, rule.columns);
@@ -58,7 +66,7 @@ export async function checkNewRule(
   } catch (error) {
     if (hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH", "PATH_INVALID", "NO_PERMISSION", "QUERY_CANCELLED"))
       throw error;
-    notes.push(`warning: the dry run of the alert failed: ${asRingtideError(error).message}`);
+    notes.push(warningNote(`the dry run of the alert failed: ${asRingtideError(error).message}`));
   }
   return [...notes, ...conditionNotes(rule, at, options.precision)];
 }

@@ -4,6 +4,8 @@ import {
   columnOfConstant,
   type DialectRules,
   findTagSets,
+  isAboutSkippedSeries,
+  noteText,
   OWN_RULES,
   type PartitionedBatch,
   type QueryResult,
@@ -120,8 +122,11 @@ class Evaluator {
     const verdicts = this.#builder.finish();
     return {
       ...verdicts,
-      warnings: [...(result?.skipNotes ?? []), ...(verdicts.matched === 0 ? [NO_INSTANCES] : [])],
-      meterNotes: result?.finalNotes?.() ?? [],
+      warnings: [
+        ...(result?.notes ?? []).filter(isAboutSkippedSeries).map(noteText),
+        ...(verdicts.matched === 0 ? [NO_INSTANCES] : []),
+      ],
+      meterNotes: result?.finalNotes?.().map(noteText) ?? [],
     };
   }
 

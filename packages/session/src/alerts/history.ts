@@ -9,7 +9,7 @@ import {
   type StoredRule,
 } from "@ringtide/cluster";
 import { counted, listed, Pacer } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "../access/needs.ts";
@@ -58,15 +58,17 @@ export async function showHistory(
     if (history.evicted !== undefined) evicted.set(name, mergeEvicted(evicted.get(name), history.evicted));
   }
   const time: FormatTime = (ticks) => formatTimestamp(BigInt(ticks), precision, session.zone);
-  const notes = evictionNotes(evicted, alertHistory?.evicted, time);
+  const notes = evictionNotes(evicted, alertHistory?.evicted, time).map(plainNote);
   if (statement.name !== undefined && histories.length === 0)
-    notes.push(`there is no alert ${statement.name}, and no history of one`);
+    notes.push(plainNote(`there is no alert ${statement.name}, and no history of one`));
   if (hidden.size > 0)
     notes.push(
-      `episodes of ${counted(hidden.size, "alert")} are hidden: you need READ_TIMESERIES on the paths, and for alerts of other users MONITOR or DROP_CONTINUOUS_QUERY`,
+      plainNote(
+        `episodes of ${counted(hidden.size, "alert")} are hidden: you need READ_TIMESERIES on the paths, and for alerts of other users MONITOR or DROP_CONTINUOUS_QUERY`,
+      ),
     );
   if (!cluster.metaFreshness.hearsMajority)
-    notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
+    notes.push(warningNote(`node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`));
   return { ...resultOf(rows.sort(latestFirst).slice(0, statement.limit), time), notes };
 }
 

@@ -1,7 +1,7 @@
 /* PAUSE ALERT and RESUME ALERT. The caller has checked that the user may manage the rule. */
 import { type AlertPause, firingOf, isOwnInstance, type StoredRule } from "@ringtide/cluster";
 import { counted, type RequestId, RingtideError, ticksOf } from "@ringtide/common";
-import { closestName } from "@ringtide/query";
+import { closestName, type Note, plainNote, warningNote } from "@ringtide/query";
 import { fixTime, formatTimestamp } from "@ringtide/sql";
 import type { StatementOf } from "../access/needs.ts";
 import { requireAgreedMs } from "../continuous/continuous-queries.ts";
@@ -28,7 +28,7 @@ interface PauseRequest {
 
 export interface AlertOutcome {
   readonly affected: number;
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
 }
 
 export class Pauses {
@@ -55,13 +55,15 @@ export class Pauses {
       );
     const pause = { ...(instance && { instance }), from: String(now), until: String(until) };
     const { affected } = await cluster.coordinator.writeMeta(call.id, { kind: "pauseAlert", name, created, pause });
-    const notes = [`${instance?.text ?? `alert ${name}`} is paused until ${time(until)}`];
+    const notes: Note[] = [plainNote(`${instance?.text ?? `alert ${name}`} is paused until ${time(until)}`)];
     const sent = [...firingOf(call.stored.alert).values()].filter(
       ({ key, isMuted }) => isMuted !== true && (instance === undefined || instance.key === key),
     );
     if (sent.length > 0)
       notes.push(
-        `${counted(sent.length, "instance")} fired before the pause, and will stay firing at the receiver until resolved`,
+        plainNote(
+          `${counted(sent.length, "instance")} fired before the pause, and will stay firing at the receiver until resolved`,
+        ),
       );
     return { affected, notes };
   }
@@ -72,9 +74,12 @@ export class Pauses {
     const command = { kind: "resumeAlert", name, created, ...(instance && { key: instance.key }) } as const;
     const { affected } = await this.#options.cluster.coordinator.writeMeta(call.id, command);
     if (instance !== undefined && call.stored.alert.pauses?.some((pause) => pause.instance === undefined))
-      return { affected, notes: ["warning: the whole alert is still paused: resume it without INSTANCE"] };
+      return { affected, notes: [warningNote("the whole alert is still paused: resume it without INSTANCE")] };
     const subject = instance?.text ?? `alert ${name}`;
-    return { affected, notes: [affected === 0 ? `${subject} was not paused` : `ended ${counted(affected, "pause")}`] };
+    return {
+      affected,
+      notes: [plainNote(affected === 0 ? `${subject} was not paused` : `ended ${counted(affected, "pause")}`)],
+    };
   }
 
   /** Throws if the rule has no such instance, because its user would rely on a pause without effect. */

@@ -9,6 +9,7 @@ import {
   startsOf,
 } from "@ringtide/cluster";
 import { counted, RingtideError } from "@ringtide/common";
+import { type Note, plainNote, warningNote } from "@ringtide/query";
 import type { CreateAlertStatement } from "@ringtide/sql";
 import type { StoredRules } from "./stored-rules.ts";
 
@@ -19,7 +20,7 @@ interface Replacement {
   readonly created: string;
   readonly part: ReplacedPart;
   readonly firstRun: string;
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
 }
 
 export function replacementOf(
@@ -40,37 +41,43 @@ export function replacementOf(
   const firing = [...firingOf(alert).values()];
   const instances = counted(firing.length, "firing instance");
   const pauses = alert.pauses ?? [];
-  const notes: string[] = [];
+  const notes: Note[] = [];
   if (part === "grouping") {
     const ended = counted(pauses.filter(({ instance }) => instance !== undefined).length, "instance pause");
-    notes.push(`the alert was replaced with another BY TAGS, which ends ${instances} and ${ended}`);
+    notes.push(plainNote(`the alert was replaced with another BY TAGS, which ends ${instances} and ${ended}`));
   } else {
-    notes.push(`the alert was replaced, and keeps ${instances} and ${counted(pauses.length, "pause")}`);
+    notes.push(plainNote(`the alert was replaced, and keeps ${instances} and ${counted(pauses.length, "pause")}`));
     if (!hasSameDestination(alert, statement) && firing.some(({ isMuted }) => isMuted !== true))
       notes.push(
-        `LABELS or NOTIFY changed, so the former alerts resolve at ${alert.receiver} with the reason replaced`,
+        plainNote(
+          `LABELS or NOTIFY changed, so the former alerts resolve at ${alert.receiver} with the reason replaced`,
+        ),
       );
   }
   if (part !== "destination" && alert.pending !== undefined)
-    notes.push(`FOR starts again for ${counted(alert.pending.length, "pending instance")}`);
+    notes.push(plainNote(`FOR starts again for ${counted(alert.pending.length, "pending instance")}`));
   const next = BigInt(former.progress.next ?? schedule.first);
   const overdue = schedule.runsBetween(next, schedule.after(BigInt(order.created)));
   // The rule's node may have made some of these runs without reporting them yet.
   if (part !== "destination" && overdue > 0)
     notes.push(
-      `warning: the new condition does not apply to the past, so the alert skips up to ${counted(overdue, "overdue run")}, from ${time(next)} on: check that period with SELECT`,
+      warningNote(
+        `the new condition does not apply to the past, so the alert skips up to ${counted(overdue, "overdue run")}, from ${time(next)} on: check that period with SELECT`,
+      ),
     );
   const { examples = [] } = former.progress.blindSpots ?? {};
   if (examples.some(({ cause }) => cause === "behind" || cause === "late"))
     notes.push(
-      "warning: some devices send late, and their points that are older than this replacement will not fire: check that period with SELECT",
+      warningNote(
+        "some devices send late, and their points that are older than this replacement will not fire: check that period with SELECT",
+      ),
     );
   if (former.order.user !== order.user)
     notes.push(
-      `warning: the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`,
+      warningNote(`the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`),
     );
   if (former.order.zone !== order.zone)
-    notes.push(`the alert now uses the time zone ${order.zone} instead of ${former.order.zone}`);
+    notes.push(plainNote(`the alert now uses the time zone ${order.zone} instead of ${former.order.zone}`));
   return { created: former.order.created, part, firstRun: String(schedule.first), notes };
 }
 

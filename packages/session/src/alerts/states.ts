@@ -12,7 +12,7 @@ import {
   type StoredRule,
 } from "@ringtide/cluster";
 import { msOfTicks, type NodeId } from "@ringtide/common";
-import { earlier, later, type ResultSet } from "@ringtide/query";
+import { earlier, later, plainNote, type ResultSet } from "@ringtide/query";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { LATE_MS } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -168,7 +168,7 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
   const notes = states
     .filter(({ isDropped, deliveryError }) => isDropped && deliveryError !== undefined)
     .map(({ name, deliveryError }) => `the dropped alert ${name} still has undelivered messages: ${deliveryError}`);
-  return { ...rows, notes };
+  return { ...rows, notes: notes.map(plainNote) };
 }
 
 function isOfRule({ instance }: AlertPause): boolean {

@@ -16,7 +16,7 @@ import {
   type RequestId,
   RingtideError,
 } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { distinctNotes, type Note, plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import { fixedTargets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, needsToCopy, on } from "../access/needs.ts";
@@ -73,7 +73,7 @@ export class ContinuousQueries {
     id: RequestId | undefined,
     { name, ambiguity }: ParsedStatement & { readonly name: string },
     request: StatementRequest,
-  ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+  ): Promise<{ readonly affected: number; readonly notes: readonly Note[] }> {
     const { cluster } = this.#options;
     const { sql } = request;
     requireLength(sql);
@@ -115,13 +115,13 @@ export class ContinuousQueries {
     const salt = this.#parts.guard.saltOf(principal);
     const { affected } = await cluster.coordinator.writeMeta(id, { kind: "createContinuousQuery", order, salt });
     const notes = [
-      ...(inexactness === undefined ? [] : [`warning: continuous query ${name} ${inexactness}`]),
+      ...(inexactness === undefined ? [] : [warningNote(`continuous query ${name} ${inexactness}`)]),
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
-      ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }),
-      ...new Set(levelsOf(statement.body.select).flatMap(notesOnIntegral)),
-      ...notesOnValueGroups(statement, this.#options.precision),
-      ...chainNotes,
-      ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
+      ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }).map(plainNote),
+      ...distinctNotes(levelsOf(statement.body.select).flatMap(notesOnIntegral).map(plainNote)),
+      ...notesOnValueGroups(statement, this.#options.precision).map(plainNote),
+      ...chainNotes.map(plainNote),
+      ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster).map(plainNote),
     ];
     return { affected, notes };
   }
@@ -232,7 +232,7 @@ export class ContinuousQueries {
     );
     const rows = showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
     const notes = omissions.length === 0 ? [] : [listed(omissions, MAX_LISTED)];
-    return { ...rows, notes: [...notes, ...this.access.notesOnHidden(session)] };
+    return { ...rows, notes: [...notes, ...this.access.notesOnHidden(session)].map(plainNote) };
   }
 
   /** Returns the patterns that each query reads and writes. */

@@ -4,7 +4,7 @@
  */
 
 import { hasCode, ticksOf } from "@ringtide/common";
-import { earlier, later, MISSING_CONSUMPTION } from "@ringtide/query";
+import { earlier, later } from "@ringtide/query";
 import {
   type Call,
   callOf,
@@ -143,7 +143,7 @@ async function effectOfReadings(
       for await (const _ of result.batches);
       from = (result.revisedFrom?.() ?? []).reduce(earlier, earlier(start, from ?? start));
       if (source === definition && start >= BigInt(query.order.created))
-        missing = result.finalNotes?.().find((note) => note.startsWith(MISSING_CONSUMPTION));
+        missing = result.finalNotes?.().find(({ kind }) => kind === "missingConsumption")?.text;
     });
   }
   if (from === undefined) return undefined;

@@ -1,5 +1,5 @@
 import { hasCode, listed, TICKS_PER_MS } from "@ringtide/common";
-import { type DialectRules, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
+import { type DialectRules, earlier, later, noteText, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -83,7 +83,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const expectsMissing = rows.start < later(keptBefore, BigInt(assignment.query.order.created));
     const warnings = [
       ...notesOnSeries(outcome),
-      ...outcome.finalNotes.filter((note) => !(expectsMissing && note.startsWith(MISSING_CONSUMPTION))),
+      ...outcome.finalNotes.filter(({ kind }) => !(expectsMissing && kind === "missingConsumption")).map(noteText),
       isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&

@@ -1,4 +1,5 @@
 import { asRingtideError, hasWildcard } from "@ringtide/common";
+import { distinctNotes, type Note, plainNote } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -37,10 +38,10 @@ export async function tryQuery(
   options: SessionServiceOptions,
   parts: RunParts,
   { session, request, definition }: Trial,
-): Promise<readonly string[]> {
+): Promise<readonly Note[]> {
   const { schedule, grid } = definition;
   const time = (ticks: bigint) => formatTimestamp(ticks, options.precision, session.zone);
-  const notes: string[] = [];
+  const notes: Note[] = [];
   const { start } = grid.rowsOf(schedule.rangeOf(schedule.first));
   const statement = statementOver(definition, { start, end: start + 1n });
   const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS, takesHints: false };
@@ -50,8 +51,8 @@ export async function tryQuery(
     const matched = hasKeyedTargets(statement.select)
       ? `the query writes these series for each ${unit}: ${paths}`
       : `the query now reads ${sourceCount} series and writes ${count}: ${paths}`;
-    notes.push(count > 0 ? matched : "the query matches no series now, and writes nothing until it does");
-    notes.push(...notesOfStatement, ...notesOfQuery);
+    notes.push(plainNote(count > 0 ? matched : "the query matches no series now, and writes nothing until it does"));
+    notes.push(...notesOfStatement.map(plainNote), ...notesOfQuery);
     return () => ({ start, end: start });
   };
   const how = { numbers: new WriteNumbers(0), onTargets, isContinuous: true };
@@ -59,15 +60,18 @@ export async function tryQuery(
     const outcome = await despiteMissingSources(statement, (one) =>
       parts.into.run(session, one, asked, schedule.first, how),
     );
-    notes.push(...notesOnSeries(outcome));
-    if (dependsOnDeviceCount(statement)) notes.push(POSITIONAL);
+    notes.push(...notesOnSeries(outcome).map(plainNote));
+    if (dependsOnDeviceCount(statement)) notes.push(plainNote(POSITIONAL));
     notes.push(...(await hintsOf(options, parts, { session, request: asked, definition })));
   } catch (cause) {
     const error = asRingtideError(cause);
     const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";
-    notes.push(`the query was created, but ${effect}: ${error.message}`);
+    notes.push(plainNote(`the query was created, but ${effect}: ${error.message}`));
   }
-  return [...new Set(notes), `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
+  return [
+    ...distinctNotes(notes),
+    plainNote(`its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`),
+  ];
 }
 
 /** Reads the ranges of the first run and of the one before it, because the first may have no points yet. */
@@ -75,7 +79,7 @@ async function hintsOf(
   { cluster }: SessionServiceOptions,
   { queries, guard }: RunParts,
   { session, request, definition }: Trial,
-): Promise<readonly string[]> {
+): Promise<readonly Note[]> {
   const { rules } = session.dialect;
   if (!rules.hasNotes) return [];
   const { schedule, grid } = definition;
@@ -84,14 +88,14 @@ async function hintsOf(
   const select = keepingMissing(skippingOtherTypes(body, rules).statement.select);
   const mayBeFleet = !select.alignByDevice && runsByDevice(select, rules);
   const watch = guard.watch(session.principal, select);
-  const hints: string[] = [];
+  const hints: Note[] = [];
   try {
     await queries.use({ session, statement: select, request, now: cluster.time.nowTicks(), watch }, async (query) => {
       const read = mayBeFleet && (await isFleet(query, select)) ? { ...select, alignByDevice: true } : select;
       for await (const hint of hintsOnStoredQuery(query, read, request.sql, rules)) hints.push(hint);
     });
   } catch (error) {
-    hints.push(`the query could not be checked against recent points: ${asRingtideError(error).message}`);
+    hints.push(plainNote(`the query could not be checked against recent points: ${asRingtideError(error).message}`));
   }
   return hints;
 }

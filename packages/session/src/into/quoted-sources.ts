@@ -4,7 +4,7 @@
  */
 
 import { isWildcard, listed, type Pacer, PathPattern, splitPath, splitSeries } from "@ringtide/common";
-import { type QueryResult, withShortPaths } from "@ringtide/query";
+import { plainNote, type QueryResult, withShortPaths } from "@ringtide/query";
 import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { type Pattern, pathsOf } from "./paths.ts";
@@ -47,7 +47,9 @@ export async function openForListedTargets(
   await all.batches[Symbol.asyncIterator]().return?.();
   const rows = await open(subtreesOf(kept, skipped, reads));
   if (error !== undefined && countErrorOf(statement, rows.sources?.() ?? sources) !== undefined) throw error;
-  const note = `skipped ${skipped.length} series (${withShortPaths(listed(skipped, MAX_EXAMPLES))}): ${ADVICE}`;
+  const note = plainNote(
+    `skipped ${skipped.length} series (${withShortPaths(listed(skipped, MAX_EXAMPLES))}): ${ADVICE}`,
+  );
   return { ...rows, notes: [...(rows.notes ?? []), note], finalNotes: () => [note, ...(rows.finalNotes?.() ?? [])] };
 }
 

@@ -12,7 +12,19 @@ import {
   splitPath,
   splitSeries,
 } from "@ringtide/common";
-import { type DialectRules, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
+import {
+  type DialectRules,
+  findMeasurements,
+  hintNote,
+  isAboutSkippedSeries,
+  lossesOf,
+  type Note,
+  noteText,
+  plainNote,
+  type QueryResult,
+  type ResultSources,
+  readPaths,
+} from "@ringtide/query";
 import {
   callsIn,
   formatTimestamp,
@@ -65,7 +77,7 @@ interface Matched {
   /** If the query is read device by device, only the columns are complete. */
   readonly sources: ResultSources;
   readonly sourceCount: number;
-  readonly notesOfQuery: readonly string[];
+  readonly notesOfQuery: readonly Note[];
   readonly notesOfStatement: readonly string[];
 }
 
@@ -106,7 +118,7 @@ export interface IntoOutcome {
   readonly skippedTargets: readonly string[];
   readonly roundingNote: string | undefined;
   /** Notes on the points that were read. */
-  readonly finalNotes: readonly string[];
+  readonly finalNotes: readonly Note[];
   /** The names of the columns whose series do not exist. */
   readonly emptyColumns: readonly string[];
 }
@@ -127,7 +139,7 @@ interface Run extends RunOptions {
 }
 
 const TIME_ZERO_HINT =
-  "hint: aggregates without windows are written at time 0, so the result for another time range would replace this one. To keep a point for each period, add GROUP BY time() with its length";
+  "aggregates without windows are written at time 0, so the result for another time range would replace this one. To keep a point for each period, add GROUP BY time() with its length";
 
 function hasTimeCondition({ select: { where } }: SelectIntoStatement): boolean {
   return where !== undefined && callsIn(where).some(({ inputs }) => inputs.some(({ kind }) => kind === "time"));
@@ -157,9 +169,9 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      let notes: string[] = [];
+      let notes: Note[] = [];
       const onTargets: OnTargets = ({ notesOfQuery, notesOfStatement }) => {
-        notes = [...notesOfStatement, ...notesOfQuery];
+        notes = [...notesOfStatement.map(plainNote), ...notesOfQuery];
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
@@ -172,13 +184,15 @@ export class SelectInto {
           mergedRows: lines.mergedCount,
           redirect: undefined,
           expired,
-          notes: skippedSources.concat(roundingNote ?? []),
+          notes: skippedSources.concat(roundingNote ?? []).map(plainNote),
         };
-      if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
-      notes.push(...finalNotes.filter((note) => !notes.includes(note)));
+      if (expired !== undefined) notes.push(plainNote(expiredNote(expired, this.#options.precision, session.zone)));
+      const known = new Set(notes.map(noteText));
+      notes.push(...finalNotes.filter((note) => !known.has(noteText(note))));
       const takesHints = request.takesHints === true && session.dialect.rules.hasNotes;
-      if (takesHints && !outcome.hasTime && points > 0 && hasTimeCondition(statement)) notes.push(TIME_ZERO_HINT);
-      if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
+      if (takesHints && !outcome.hasTime && points > 0 && hasTimeCondition(statement))
+        notes.push(hintNote(TIME_ZERO_HINT));
+      if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)).map(plainNote));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
         return {
@@ -303,7 +317,7 @@ export class SelectInto {
   async #write(run: Run, output: Output): Promise<IntoOutcome> {
     const { targets, summary, isRead, lines } = output;
     const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
-    if (!isContinuous && statement.asLines === undefined) requireExactCopy(rows.losses?.() ?? []);
+    if (!isContinuous && statement.asLines === undefined) requireExactCopy(lossesOf(rows).map(noteText));
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
     const blocks = this.#blocksOf(run, output);
@@ -331,7 +345,7 @@ export class SelectInto {
       hasTime: rows.hasTime,
       maxWritten: writer.maxWritten,
       expired: writer.expired,
-      skippedSources: rows.skipNotes ?? [],
+      skippedSources: rows.notes?.filter(isAboutSkippedSeries).map(noteText) ?? [],
       skippedTargets: skipped.notes,
       finalNotes: rows.finalNotes?.() ?? [],
       roundingNote: rounded && `${rounded.path} got values beyond ±2^53, whose last digits may have been rounded`,
@@ -375,7 +389,7 @@ export class SelectInto {
       pacer,
       requireMemory: (bytes) => requireMemory(run, bytes, TOO_MANY_TARGETS),
     });
-    const skipsSeries = !select.alignByDevice && (rows.skipNotes ?? []).length > 0;
+    const skipsSeries = !select.alignByDevice && (rows.notes ?? []).some(isAboutSkippedSeries);
     const rules = { ...session.dialect.rules, hasNotes: false };
     await targets.list(await query.open(deviceListQuery(select, skipsSeries), { mixesDevices: true, rules }));
     const isPositional = !select.alignByDevice && into.form === "devices" && !item.measurements.some(hasPlaceholder);

@@ -10,6 +10,7 @@ import {
   policyOfPath,
   RingtideError,
 } from "@ringtide/common";
+import { plainNote } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { lists, type Need } from "../access/needs.ts";
@@ -93,7 +94,10 @@ export async function executeWithPolicies(
   const effect = effectOf(written);
   const { policies } = context.options.cluster.metaState;
   if (written.kind === "insert" && policies.map.size > 0)
-    return withNotes(await context.execute(written, writtenRequest), notesOnInsert(written.device, context));
+    return withNotes(
+      await context.execute(written, writtenRequest),
+      notesOnInsert(written.device, context).map(plainNote),
+    );
   if (effect === undefined) return context.execute(written, writtenRequest);
   const { map } = policies;
   const patterns = patternsOf(written, context.needs);
@@ -120,7 +124,7 @@ export async function executeWithPolicies(
     request = { ...request, sql, takesPoints: false };
   }
   try {
-    const result = withNotes(await context.execute(statement, request), notes);
+    const result = withNotes(await context.execute(statement, request), notes.map(plainNote));
     if (result.kind === "done") return result;
     return { ...result, rows: aliases.reduce((rows, alias) => aliasedRows(rows, written, alias), result.rows) };
   } catch (cause) {

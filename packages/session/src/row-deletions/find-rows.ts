@@ -2,7 +2,17 @@
 
 import { counted, hasCode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import { rowChecksum, type TimeRange } from "@ringtide/engine";
-import { closestName, earlier, findNamedSeries, later, type MatchedSeries, type QueryResult } from "@ringtide/query";
+import {
+  closestName,
+  earlier,
+  findNamedSeries,
+  later,
+  type MatchedSeries,
+  type Note,
+  plainNote,
+  type QueryResult,
+  warningNote,
+} from "@ringtide/query";
 import { callOf, type Expression, mapSeries, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Column, isPresent, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
@@ -43,7 +53,7 @@ export class RowFinder {
   /** The series that have a point in those rows. */
   readonly series = new Set<string>();
   readonly measurements = new Set<string>();
-  readonly notes: string[] = [];
+  readonly notes: Note[] = [];
   readonly tested: readonly string[];
   rows = 0;
   points = 0;
@@ -112,7 +122,7 @@ export class RowFinder {
     const [failure] = failures;
     if (failure === undefined) return;
     if (skipped === kinds.reduce((sum, { devices }) => sum + devices.length, 0)) throw failure;
-    this.notes.push(`warning: skipped ${counted(skipped, "device")} with unsuitable series: ${failure.message}`);
+    this.notes.push(warningNote(`skipped ${counted(skipped, "device")} with unsuitable series: ${failure.message}`));
   }
 
   async #kinds(requireRead: (paths: readonly string[]) => Promise<void>): Promise<readonly DeviceKind[]> {
@@ -149,7 +159,9 @@ export class RowFinder {
     const unknown = this.tested.find((name) => kinds.values().every(({ tested }) => !tested.includes(name)));
     if (unknown !== undefined) throw this.#unknownName(unknown);
     if (untested.length > 0)
-      this.notes.push(`skipped ${counted(untested.length, "device")} without a tested series, such as ${untested[0]}`);
+      this.notes.push(
+        plainNote(`skipped ${counted(untested.length, "device")} without a tested series, such as ${untested[0]}`),
+      );
     return Array.from(kinds.values());
   }
 

@@ -3,7 +3,7 @@
 import type { ClusterApi, Written } from "@ringtide/cluster";
 import { counted, listed, RingtideError, supports, utf8Bytes } from "@ringtide/common";
 import { type DeletedTimes, encodeRanges, type TimeRange } from "@ringtide/engine";
-import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query";
+import { earlier, findDeletedSeries, later, type Note, plainNote, timeRangesOf, warningNote } from "@ringtide/query";
 import type { DeleteDataStatement, Expression, Statement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
@@ -20,7 +20,7 @@ import { withCountedPoints } from "./counted-points.ts";
 import { MAX_RANGES, MAX_ROWS, MAX_SERIES_RANGES, RowFinder } from "./find-rows.ts";
 
 type RowDeletion = DeleteDataStatement & { readonly rowCondition: Expression };
-type Outcome = Written & { readonly notes: readonly string[]; readonly summary?: string };
+type Outcome = Written & { readonly notes: readonly Note[]; readonly summary?: string };
 
 interface RowContext {
   readonly cluster: ClusterApi;
@@ -55,7 +55,7 @@ export async function deleteRows(
     : withCountedPoints(statement, context, () => deleteRanges(statement, ranges, deleter, context)));
   if (outcome.affected === 0) return outcome;
   const derived = await continuous.notesOnDeletion(session, patternsOf(statement.paths, session.dialect));
-  return { ...outcome, notes: [...outcome.notes, ...derived] };
+  return { ...outcome, notes: [...outcome.notes, ...derived.map(plainNote)] };
 }
 
 /** Like the deletion of one range, this needs no privilege to read. */
@@ -146,10 +146,12 @@ async function deleteByValue(
   const changes =
     kept > 0
       ? [
-          `warning: kept ${counted(kept, "row")} that other statements may have changed meanwhile: run the statement again`,
+          warningNote(
+            `kept ${counted(kept, "row")} that other statements may have changed meanwhile: run the statement again`,
+          ),
         ]
       : [];
-  return { affected, redirect: undefined, summary, notes: [details, ...changes, ...found.notes] };
+  return { affected, redirect: undefined, summary, notes: [plainNote(details), ...changes, ...found.notes] };
 }
 
 function exactTimesOf({ hasRuns, rows, matches }: RowFinder): DeletedTimes | undefined {
@@ -195,9 +197,9 @@ export async function explainRows(
     const notes = [
       ...onTags,
       ...found.notes,
-      ...notesOn(guard.viewOf(session.principal, needsToQuery(statement)), session.principal),
+      ...notesOn(guard.viewOf(session.principal, needsToQuery(statement)), session.principal).map(plainNote),
     ];
-    if (!found.isComplete) notes.unshift(`counting stopped, and the deletion would be refused: ${TOO_MANY}`);
+    if (!found.isComplete) notes.unshift(plainNote(`counting stopped, and the deletion would be refused: ${TOO_MANY}`));
     return { kind: "rows", rows: { ...rows, notes }, served: () => "leader" };
   });
 }

@@ -1,5 +1,6 @@
 import { type DiskFile, RingtideError } from "@ringtide/common";
 import { SchemaLogWriter } from "@ringtide/iotdb-files";
+import { type Note, plainNote } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import type { SearchOptions } from "../templates/search.ts";
 import { confinedDirectory } from "./directory.ts";
@@ -32,7 +33,7 @@ export class SchemaExport {
   }
 
   /** Returns the number of series. Never overwrites a file, and leaves none behind on failure. */
-  async write(given: string): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+  async write(given: string): Promise<{ readonly affected: number; readonly notes: readonly Note[] }> {
     const directory = confinedDirectory(given, this.#options.schemaExportDirectory);
     if (this.#isRunning)
       throw new RingtideError("OVERLOADED", "this node is already exporting the schema: retry when that has finished");
@@ -45,7 +46,10 @@ export class SchemaExport {
         count === 0 ? [] : `${count} series ${CHANGES[what as keyof typeof CHANGES]}`,
       );
       const node = this.#options.cluster.self;
-      return { affected, notes: [`wrote mlog.bin and tlog.txt to ${directory} on node ${node}`, ...changes] };
+      return {
+        affected,
+        notes: [plainNote(`wrote mlog.bin and tlog.txt to ${directory} on node ${node}`), ...changes.map(plainNote)],
+      };
     } finally {
       this.#isRunning = false;
     }

@@ -1,6 +1,7 @@
 /* Statements about the cluster, its nodes, sessions and running queries. */
 
 import { RingtideError } from "@ringtide/common";
+import { plainNote } from "@ringtide/query";
 import { killQueries, showAllQueries } from "../admin/all-queries.ts";
 import { showCluster, showRegions, showSession } from "../admin/cluster-shows.ts";
 import { setMode } from "../admin/mode.ts";
@@ -64,7 +65,7 @@ export const CLUSTER_STATEMENTS = {
   killQuery: control(privilege("MAINTAIN"), ({ id }, { queries }) => done(queries.running.kill(id))),
   setTracing: control(privilege("MAINTAIN"), ({ on }, { queries }) => {
     queries.traces = on;
-    const notes = on ? ["this node logs its queries until TRACING OFF, or until it stops"] : [];
+    const notes = on ? [plainNote("this node logs its queries until TRACING OFF, or until it stops")] : [];
     return { kind: "done", affected: 0, redirect: undefined, notes };
   }),
   clearCache: control(privilege("MAINTAIN"), (_, { cluster }) => {

@@ -1,7 +1,7 @@
 /* Statements that read, write and delete rows. */
 
 import { PathPattern } from "@ringtide/common";
-import { timeRangesOf } from "@ringtide/query";
+import { plainNote, timeRangesOf } from "@ringtide/query";
 import { type DeletionStatement, fixTime } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { needsToCopy, needsToDelete, needsToQuery, on, type StatementOf } from "../access/needs.ts";
@@ -46,7 +46,7 @@ export const DATA_STATEMENTS = {
     const count = () => query(statement, execution);
     const result = await (isRowDeletion(deletion) ? explainRows(deletion, execution, count) : count());
     if (result.kind !== "rows" || onExports.length === 0) return result;
-    return { ...result, rows: { ...result.rows, notes: [...(result.rows.notes ?? []), ...onExports] } };
+    return { ...result, rows: { ...result.rows, notes: [...(result.rows.notes ?? []), ...onExports.map(plainNote)] } };
   }),
   selectInto: {
     // Targets with placeholders are checked once the query has found its series.
@@ -113,7 +113,7 @@ export const DATA_STATEMENTS = {
     audit: "deletes",
     execute: numbered(async (_, request, execution) => ({
       affected: await execution.undo.purge(request, execution),
-      notes: notesOnPurge(execution.cluster),
+      notes: notesOnPurge(execution.cluster).map(plainNote),
     })),
   },
 } satisfies Partial<Entries>;

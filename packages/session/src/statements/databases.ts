@@ -1,6 +1,7 @@
 /* Statements about databases, TTLs and retention policies. */
 
 import { counted, databasePath, policyOfPath } from "@ringtide/common";
+import { type Note, plainNote, warningNote } from "@ringtide/query";
 import { EVERYTHING, lists, type Need, needsToQuery, on, type StatementOf, textsOf } from "../access/needs.ts";
 import { notesOn } from "../access/view.ts";
 import { withExpiry, withSettings } from "../admin/cluster-shows.ts";
@@ -26,7 +27,7 @@ async function changeTtl(
 ): Promise<Changed> {
   const mayRead = guard.rights.missing(session.principal.name, [{ privilege: "READ_TIMESERIES", path }]) === undefined;
   const { affected, notes } = await storageGroups.explained({ path, reach, ttlMs, zone: session.zone, mayRead }, run);
-  return { affected, notes: [...notes, ...(await continuous.notesOnTtl(session, path))] };
+  return { affected, notes: [...notes, ...(await continuous.notesOnTtl(session, path))].map(plainNote) };
 }
 
 async function changeGroup(
@@ -36,18 +37,21 @@ async function changeGroup(
 ): Promise<Changed> {
   const changed =
     ttlMs === undefined ? { affected: await run() } : await changeTtl({ path, reach: "all", ttlMs }, execution, run);
+  const onExpiry = settings?.["EXPIRE_SERIES"] === 1 ? execution.storageGroups.noteOnSeriesExpiry(path) : undefined;
   const notes = [
-    settings?.["EXPIRE_SERIES"] === 1 ? execution.storageGroups.noteOnSeriesExpiry(path) : undefined,
+    onExpiry === undefined ? undefined : plainNote(onExpiry),
     warningOnReplicas(settings?.["DATA_REPLICATION_FACTOR"] ?? 0, execution),
   ].filter((note) => note !== undefined);
   return notes.length === 0 ? changed : { ...changed, notes: [...(changed.notes ?? []), ...notes] };
 }
 
 /** SHOW DATABASES DETAILS repeats the setting, so its user would rely on replicas that do not exist. */
-function warningOnReplicas(wanted: number, { cluster, session }: Execution): string | undefined {
+function warningOnReplicas(wanted: number, { cluster, session }: Execution): Note | undefined {
   const { replicas } = cluster.metaState.plan;
   if (wanted <= replicas || !session.dialect.rules.hasNotes) return undefined;
-  return `warning: DATA_REPLICATION_FACTOR has no effect: the cluster keeps ${counted(replicas, "replica")} of every database`;
+  return warningNote(
+    `DATA_REPLICATION_FACTOR has no effect: the cluster keeps ${counted(replicas, "replica")} of every database`,
+  );
 }
 
 export const DATABASE_STATEMENTS = {
@@ -65,7 +69,7 @@ export const DATABASE_STATEMENTS = {
       const { session, guard, storageGroups } = execution;
       const view = guard.viewOf(session.principal, needsToShowTtl(statement));
       const rows = storageGroups.showTtl(statement.paths, session.dialect, view);
-      return { ...rows, notes: notesOn(view, session.principal) };
+      return { ...rows, notes: notesOn(view, session.principal).map(plainNote) };
     }),
   ),
   createStorageGroup: {

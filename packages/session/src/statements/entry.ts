@@ -2,7 +2,7 @@
 
 import type { ClusterApi, Consistency, Written } from "@ringtide/cluster";
 import { asRingtideError, type Privilege, type RequestId, RingtideError } from "@ringtide/common";
-import type { QueryStatement, ResultSet } from "@ringtide/query";
+import { type Note, plainNote, type QueryStatement, type ResultSet } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import type { Need, StatementOf } from "../access/needs.ts";
@@ -109,14 +109,16 @@ export function query(statement: QueryStatement, { session, request, now, querie
   return queries.run(session, statement, request, now, guard.watch(session.principal, statement));
 }
 
-export type Changed = Partial<Written> & { readonly notes?: readonly string[]; readonly undoNotes?: readonly string[] };
+export type Changed = Partial<Written> & { readonly notes?: readonly Note[] };
 
 /** Builds the `execute` of a statement that returns no rows. */
 export function command<S>(act: (statement: S, execution: Execution) => Promise<Changed>): Execute<S> {
   return async (statement, execution) => {
     const { session, cluster } = execution;
     const changed = await act(statement, execution);
-    const notes = changed.expired && { notes: [expiredNote(changed.expired, cluster.record.precision, session.zone)] };
+    const notes = changed.expired && {
+      notes: [plainNote(expiredNote(changed.expired, cluster.record.precision, session.zone))],
+    };
     return { kind: "done", affected: 0, redirect: undefined, ...notes, ...changed };
   };
 }
@@ -145,7 +147,8 @@ export function undoable<S>(
       });
       try {
         const changed = await act(statement, deleter, execution);
-        return { ...changed, notes: [...(changed.notes ?? []), ...deleter.notes], undoNotes: deleter.notes };
+        const onUndo = deleter.notes.map((text): Note => ({ kind: "undo", level: "note", text }));
+        return { ...changed, notes: [...(changed.notes ?? []), ...onUndo] };
       } catch (cause) {
         if (deleter.notes.length === 0) throw cause;
         const { code, message, details } = asRingtideError(cause);

@@ -14,6 +14,7 @@ import {
   splitPath,
   supports,
 } from "@ringtide/common";
+import { plainNote, warningNote } from "@ringtide/query";
 import type { StatementOf } from "../access/needs.ts";
 import type { QueryUsage } from "../access/stored-queries.ts";
 import type { Changed, Execution } from "./entry.ts";
@@ -36,7 +37,7 @@ export async function dropUser(
   try {
     const { affected, notes } = await access.change(session, id, statement);
     const inherited = dashboards === 0 ? [] : [`root now owns ${counted(dashboards, "dashboard")} of user ${user}`];
-    return { affected, notes: [...notes, ...inherited] };
+    return { affected, notes: [...notes, ...inherited.map(plainNote)] };
   } catch (error) {
     if (!hasCode(error, "USER_OWNS_QUERIES")) throw error;
     await coordinator.catchUpMetaForWrite();
@@ -86,10 +87,12 @@ export async function reassignOwned(
   const notes = [
     ...(moved.length === 0 ? [] : [`user ${to} now owns ${listed(moved.map(titleOf), MAX_LISTED)}`]),
     ...(affected === 0 ? [`user ${from} has no alerts or continuous queries to reassign`] : []),
-  ];
+  ].map(plainNote);
   if (resumed.length > 0)
     notes.push(
-      `warning: ${from} could no longer run ${listed(resumed, MAX_LISTED)}. Runs now resume, on all matching series that ${to} has privileges for`,
+      warningNote(
+        `${from} could no longer run ${listed(resumed, MAX_LISTED)}. Runs now resume, on all matching series that ${to} has privileges for`,
+      ),
     );
   return { affected, notes };
 }

@@ -6,6 +6,7 @@ import {
   type DeviceAlteration as LoggedAlteration,
   toDevicePairs,
 } from "@ringtide/engine";
+import { plainNote } from "@ringtide/query";
 import type { AlterDeviceStatement, DeviceAlteration } from "@ringtide/sql";
 import { needsToAlter } from "../access/needs.ts";
 import type { StatementResult } from "../requests.ts";
@@ -40,7 +41,7 @@ export function alterDevice(
     if (wanted.kind === "upsert") notes.push(INHERITED);
     else if (unseenKeys.size > 0)
       notes.push(`none of the series has these stored ${wanted.of}: ${[...unseenKeys].join(", ")}`);
-    return { kind: "done", affected, redirect: undefined, notes };
+    return { kind: "done", affected, redirect: undefined, notes: notes.map(plainNote) };
   });
 }
 

@@ -9,7 +9,7 @@ import {
   splitPath,
 } from "@ringtide/common";
 import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
-import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
+import { encodeTagCondition, type Note, plainNote, requiredTagKeys, warningNote } from "@ringtide/query";
 import { callsIn, type Expression, notesOnTagNodes } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { needsToDelete, on, type StatementOf } from "../access/needs.ts";
@@ -42,8 +42,8 @@ const OPEN_END = 2n ** 62n;
 export async function withReach(
   statement: Deletion,
   context: DeletionContext,
-  run: (reach: DeletionReach) => Promise<Written & { readonly notes?: readonly string[] }>,
-): Promise<Written & { readonly notes: readonly string[] }> {
+  run: (reach: DeletionReach) => Promise<Written & { readonly notes?: readonly Note[] }>,
+): Promise<Written & { readonly notes: readonly Note[] }> {
   const { cluster, guard, session } = context;
   const { name } = session.principal;
   const patterns = statement.paths.map(({ text }) => new PathPattern(text));
@@ -52,7 +52,7 @@ export async function withReach(
   const notes = [...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {
     const written = await run({ aliasesCount: mayDeleteDevices });
-    return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement), ...notes] };
+    return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement).map(plainNote), ...notes] };
   }
 
   const view = guard.viewOf(session.principal, needsToDelete(statement));
@@ -63,13 +63,14 @@ export async function withReach(
   const aliasesCount = isPart || (mayDeleteDevices && guard.rights.aliasesCount(name, "READ_TIMESERIES", devices));
   const written = await run({ aliasesCount, filter });
   if (written.notes?.length) notes.unshift(...written.notes);
-  else if (written.affected === 0) notes.unshift("nothing matches the path and the condition, so nothing was deleted");
-  if (isPart) notes.push(`the deletion is limited to what user ${name} may read; there may be more`);
+  else if (written.affected === 0)
+    notes.unshift(plainNote("nothing matches the path and the condition, so nothing was deleted"));
+  if (isPart) notes.push(plainNote(`the deletion is limited to what user ${name} may read; there may be more`));
   return { ...written, notes };
 }
 
 /** SQL cannot truncate the nanoseconds of a line, because an integer always counts ticks. */
-function notesOnUnit(deletion: Deletion, precision: Precision): readonly string[] {
+function notesOnUnit(deletion: Deletion, precision: Precision): readonly Note[] {
   if (deletion.kind !== "deleteData") return [];
   const { from, to, rowCondition } = deletion;
   const inputs = rowCondition === undefined ? [] : callsIn(rowCondition).flatMap((call) => call.inputs);
@@ -77,7 +78,9 @@ function notesOnUnit(deletion: Deletion, precision: Precision): readonly string[
   if (!times.some((time) => time?.kind === "ticks" && time.value > LAST_TICKS[precision] && time.value < OPEN_END))
     return [];
   return [
-    `warning: a time in the condition is after the year 9999, because integers count ${precision}: convert it, or write a date`,
+    warningNote(
+      `a time in the condition is after the year 9999, because integers count ${precision}: convert it, or write a date`,
+    ),
   ];
 }
 
@@ -110,7 +113,7 @@ async function checkKeys(
   deletion: Deletion,
   view: View | undefined,
   { cluster, queries, session, request, now }: DeletionContext,
-): Promise<readonly string[]> {
+): Promise<readonly Note[]> {
   const statement = { kind: "explainDeletion", deletion, onlyNotes: true } as const;
   // The deletion already counts against the user's limits.
   const watch = { view, check: () => undefined, end: () => undefined };
@@ -121,6 +124,6 @@ async function checkKeys(
     return await queries.use(asked, async ({ open }) => (await open(statement, {})).notes ?? []);
   } catch (error) {
     if (isRequired || hasCode(error, "QUERY_CANCELLED")) throw error;
-    return [`the tag keys could not be checked for misspellings: ${asRingtideError(error).message}`];
+    return [plainNote(`the tag keys could not be checked for misspellings: ${asRingtideError(error).message}`)];
   }
 }

@@ -10,7 +10,7 @@ import {
   requireShortPath,
   TICKS_PER_MS,
 } from "@ringtide/common";
-import type { ResultSet } from "@ringtide/query";
+import { plainNote, type ResultSet } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
@@ -131,7 +131,7 @@ export class UndoStatements {
     );
     // Some calls of IoTDB clients return only a status.
     const takesSummary = request.takesSummary === true || session.dialect.name !== "ringtide";
-    return { ...rows, notes: takesSummary ? [summaryOf(result), ...notes] : notes };
+    return { ...rows, notes: (takesSummary ? [summaryOf(result), ...notes] : notes).map(plainNote) };
   }
 
   /** Like UNDO, it runs as a listed query without a deadline. Returns the number of deletions that were listed. */

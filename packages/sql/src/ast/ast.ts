@@ -610,6 +610,8 @@ interface Ambiguity {
   readonly hasBackquotedTexts?: true;
   /** Tells the user about a guess that may be wrong. */
   readonly note?: string | undefined;
+  /** True if the guess has lasting effects, or affects other names too. */
+  readonly isWarning?: boolean;
   /** Says why a path may not exist. It is set exactly if a name contains what is a comment, an operator or a space elsewhere. */
   readonly hint?: string | undefined;
 }

@@ -3,7 +3,7 @@
 import type { Consistency } from "@ringtide/cluster";
 import { assert, counted, Deadline, Pacer, RingtideError } from "@ringtide/common";
 import type { PanelResult } from "@ringtide/proto";
-import type { ResultSet, TimeRange } from "@ringtide/query";
+import { noteText, type ResultSet, type TimeRange } from "@ringtide/query";
 import type { Session } from "@ringtide/session";
 import { hasValueGroups, type SelectStatement, type Statement } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
@@ -98,7 +98,11 @@ export class PanelReader {
       rows,
       isReduced: reduction?.isReduced === true,
       isTruncated: limits.length > 0,
-      notes: [...notes, ...fallbackNotes(result), ...(result.rows.notes ?? []), ...(result.rows.finalNotes?.() ?? [])],
+      notes: [
+        ...notes,
+        ...fallbackNotes(result),
+        ...[...(result.rows.notes ?? []), ...(result.rows.finalNotes?.() ?? [])].map(noteText),
+      ],
     };
   }
 
