@@ -28,6 +28,15 @@ describe("source files", () => {
     expect([...SOURCES, ...SCRIPTS].filter((path) => later.test(read(path)))).toEqual([]);
   });
 
+  it("get no further object literals that are spread only to save lines", () => {
+    // Lower these numbers when such code is rewritten.
+    const count = (some: readonly string[]) => some.flatMap((path) => read(path).match(/\.{3}\{/g) ?? []).length;
+    const isProduct = (path: string) => /^packages\/[^/]+\/src\//.test(path);
+    const advice = "write the properties directly in the enclosing object";
+    expect(count(SOURCES.filter(isProduct)), advice).toBeLessThanOrEqual(99);
+    expect(count(SOURCES.filter((path) => !isProduct(path))), advice).toBeLessThanOrEqual(125);
+  });
+
   it("of one package reach another by its name, never by a relative path", () => {
     const crossing = SOURCES.flatMap((path) =>
       Array.from(read(path).matchAll(RELATIVE_IMPORT), ([, target = ""]) =>

@@ -1,4 +1,4 @@
-import { type Disk, forEachConcurrently, makeDirectory, parentOf, RingtideError } from "@ringtide/common";
+import { type Disk, forEachConcurrently, makeDirectory, parentDirectory, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
 import { FILES_AT_ONCE } from "./concurrency.ts";
 import { type BackedUpGroup, type Backup, bytesOf, identityOf } from "./manifest.ts";
@@ -126,7 +126,7 @@ export async function missingIn(
 /** Returns the free disk space at a directory, which need not exist yet. */
 export async function freeBytesAt(disk: Disk, directory: string): Promise<number> {
   let path = directory;
-  while ((await disk.stat(path)) === undefined && parentOf(path) !== path) path = parentOf(path);
+  while ((await disk.stat(path)) === undefined && parentDirectory(path) !== path) path = parentDirectory(path);
   return (await disk.space(path)).freeBytes;
 }
 

@@ -1,4 +1,4 @@
-import { RingtideError, utf8Bytes } from "@ringtide/common";
+import { markedEncoding, RingtideError, utf8Bytes } from "@ringtide/common";
 
 const MIN_BYTES = 32;
 const MAX_BYTES = 4096;
@@ -19,7 +19,6 @@ export function keyOf(content: Uint8Array, path: string): Uint8Array {
 
 /** Returns the text if it is printable ASCII in UTF-8 or UTF-16. */
 function textOf(content: Uint8Array): string | undefined {
-  const mark = (content[0] ?? 0) * 256 + (content[1] ?? 0);
-  const text = new TextDecoder(mark === 0xfffe ? "utf-16le" : mark === 0xfeff ? "utf-16be" : "utf-8").decode(content);
+  const text = new TextDecoder(markedEncoding(content) ?? "utf-8").decode(content);
   return /^[\t\n\r -~]*$/.test(text) ? text.replaceAll("\r\n", "\n") : undefined;
 }

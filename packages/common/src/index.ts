@@ -2,6 +2,7 @@ export { bytesText, counted, durationText } from "./amounts.ts";
 export { firstWhere } from "./binary-search.ts";
 export type { BrokenRule, QueryRule, SchemaRule } from "./broken-rules.ts";
 export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
+export { markedEncoding } from "./byte-order-mark.ts";
 export * from "./bytes.ts";
 export { forEachConcurrently } from "./concurrency.ts";
 export * from "./config/index.ts";

@@ -176,6 +176,36 @@ export function splitPath(path: string): string[] {
   return nodes;
 }
 
+const QUOTE = 34;
+
+/** Like `splitPath`, but faster, for a path that is known to be valid. */
+export function nodesOf(path: string): string[] {
+  if (!path.includes('"')) return path.split(".");
+  const nodes: string[] = [];
+  for (let start = 0, end = 0; start < path.length; start = end + 1) {
+    end = endOfNode(path, start);
+    nodes.push(path.slice(start, end));
+  }
+  return nodes;
+}
+
+/** Returns the position after the node that begins at `start` in a valid path. */
+export function endOfNode(path: string, start: number): number {
+  const end = path.charCodeAt(start) === QUOTE ? endOfQuotes(path, start) : path.indexOf(".", start);
+  return end < 0 ? path.length : end;
+}
+
+function endOfQuotes(path: string, start: number): number {
+  let quote = path.indexOf('"', start + 1);
+  while (quote >= 0 && path.charCodeAt(quote + 1) === QUOTE) quote = path.indexOf('"', quote + 2);
+  return quote < 0 ? quote : quote + 1;
+}
+
+/** Joins all nodes but the last. For a series, that is its device. */
+export function parentOf(nodes: readonly string[]): string {
+  return nodes.slice(0, -1).join(".");
+}
+
 function invalid(path: string): RingtideError {
   const shown = path.length > 80 ? `${path.slice(0, 77)}...` : path;
   return new RingtideError(

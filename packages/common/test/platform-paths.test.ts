@@ -1,4 +1,4 @@
-import { parentOf } from "@ringtide/common";
+import { parentDirectory } from "@ringtide/common";
 import { absolutePath, allowedFileName, fileUrlOf, pathOfFileUrl, requireLocalDirectory } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 
@@ -33,7 +33,11 @@ it.each([
   ["C:/a/b", ["C:/a", "C:/", "C:/"]],
   ["//nas/share/a/b", ["//nas/share/a", "//nas/share/", "//nas/share/"]],
 ])("the parents of %s end at its root", (path, parents) => {
-  expect([parentOf(path), parentOf(parentOf(path)), parentOf(parentOf(parentOf(path)))]).toEqual(parents);
+  expect([
+    parentDirectory(path),
+    parentDirectory(parentDirectory(path)),
+    parentDirectory(parentDirectory(parentDirectory(path))),
+  ]).toEqual(parents);
 });
 
 it("refuses a network share and the root of a drive as a data directory on Windows", () => {

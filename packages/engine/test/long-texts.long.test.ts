@@ -144,14 +144,14 @@ describe.each([
     await writeRows(host, ROWS, 1, TEXT_BYTES);
     const beforeBytes = liveBufferBytes();
     let writes = 0;
-    let heldBytes = 0;
+    let bufferedBytes = 0;
     watch.onWrite = () => {
-      if (writes++ % 8 === 0) heldBytes = Math.max(heldBytes, liveBufferBytes() - beforeBytes);
+      if (writes++ % 8 === 0) bufferedBytes = Math.max(bufferedBytes, liveBufferBytes() - beforeBytes);
     };
     await compactAll(host);
     expect(digestsOf(host)).toEqual([type === DataType.TEXT ? "ce72e5556348caa9" : "6be2c5d246c4078a"]);
     // The index of the input and that of the output each take twice as much.
-    if (checksSpeed) expect(heldBytes).toBeLessThan(ROWS * TEXT_BYTES);
+    if (checksSpeed) expect(bufferedBytes).toBeLessThan(ROWS * TEXT_BYTES);
   });
 
   it("in packs are compacted to the bytes that 0.6.0 writes", async () => {

@@ -45,19 +45,19 @@ export class BodyBudget {
   }
 
   /** Throws OVERLOADED above the limit. A request that is alone may exceed it, or it could never succeed. */
-  take({ user }: BodyHolder, bytes: number, heldBytes: number): void {
+  take({ user }: BodyHolder, bytes: number, bufferedBytes: number): void {
     const counted = this.#counted;
-    if (counted.exceeds(user, bytes, this.#limitBytes) && counted.total > heldBytes) throw this.overloaded();
+    if (counted.exceeds(user, bytes, this.#limitBytes) && counted.total > bufferedBytes) throw this.overloaded();
     counted.add(user, bytes);
     this.#usedBytes += bytes;
   }
 
   /** Takes bytes for a streamed body. Returns false if the request must wait for `released` and try again. */
-  takeStreamed(request: BodyHolder, bytes: number, heldBytes: number, declaredBytes = 0): boolean {
+  takeStreamed(request: BodyHolder, bytes: number, bufferedBytes: number, declaredBytes = 0): boolean {
     const { user } = request;
     const counted = this.#counted;
-    const isSmall = Math.max(declaredBytes, heldBytes + bytes) <= this.#limitBytes * SMALL_BODY_SHARE;
-    const waitsToStart = !isSmall && heldBytes === 0 && counted.exceeds(user, 0, this.#limitBytes * START_SHARE);
+    const isSmall = Math.max(declaredBytes, bufferedBytes + bytes) <= this.#limitBytes * SMALL_BODY_SHARE;
+    const waitsToStart = !isSmall && bufferedBytes === 0 && counted.exceeds(user, 0, this.#limitBytes * START_SHARE);
     if (
       waitsToStart ||
       counted.exceeds(user, bytes, this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE))

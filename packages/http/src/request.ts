@@ -35,7 +35,7 @@ export class IncomingRequest implements HttpRequest {
   #wait: ClientWait;
   #isRead = false;
   #isReleased = false;
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #user = "";
 
   constructor(message: IncomingMessage, target: Target, parts: RequestParts) {
@@ -113,16 +113,16 @@ export class IncomingRequest implements HttpRequest {
 
   async *#streamed(waitForMemory: MemoryWait, isText: boolean): AsyncGenerator<Uint8Array> {
     for await (const chunk of this.#decoded(isText)) {
-      const bytes = Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes);
+      const bytes = Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#bufferedBytes);
       if (!this.#tryHoldStreamed(bytes)) await waitForMemory(this.#holdStreamed(bytes));
       yield chunk;
     }
   }
 
   keepOnly(bytes: number): void {
-    if (bytes >= this.#heldBytes) return;
-    this.#parts.budget.give(this, this.#heldBytes - bytes);
-    this.#heldBytes = bytes;
+    if (bytes >= this.#bufferedBytes) return;
+    this.#parts.budget.give(this, this.#bufferedBytes - bytes);
+    this.#bufferedBytes = bytes;
   }
 
   text(maxBytes: number): Promise<string> {
@@ -167,7 +167,7 @@ export class IncomingRequest implements HttpRequest {
     if (this.encoding === "identity" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
     const chunks: Uint8Array[] = [];
     for await (const chunk of this.#decoded(true)) {
-      if (this.#heldBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
+      if (this.#bufferedBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
       shape?.check(chunk);
       this.#hold(chunk.length);
       chunks.push(chunk);
@@ -182,15 +182,15 @@ export class IncomingRequest implements HttpRequest {
   #hold(bytes: number): void {
     if (this.#isReleased) throw answered();
     if (bytes === 0) return;
-    this.#parts.budget.take(this, bytes, this.#heldBytes);
-    this.#heldBytes += bytes;
+    this.#parts.budget.take(this, bytes, this.#bufferedBytes);
+    this.#bufferedBytes += bytes;
   }
 
   #tryHoldStreamed(bytes: number): boolean {
     if (this.#isReleased) throw answered();
     const declaredBytes = Number(this.header("content-length") ?? 0);
-    if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#heldBytes, declaredBytes)) return false;
-    this.#heldBytes += bytes;
+    if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#bufferedBytes, declaredBytes)) return false;
+    this.#bufferedBytes += bytes;
     return true;
   }
 

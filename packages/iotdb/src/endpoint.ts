@@ -182,7 +182,7 @@ class Connection {
     let message: Uint8Array | undefined;
     try {
       message = this.#frames.next(maxBytes);
-      this.#count(this.#frames.heldBytes);
+      this.#count(this.#frames.bufferedBytes);
       if (message === undefined) this.#refuseTooMuch();
     } catch (error) {
       this.#refuse(error);
@@ -214,11 +214,11 @@ class Connection {
     return compressFrame(await answer(message, this.#client), clock);
   }
 
-  #count(heldBytes: number): void {
+  #count(bufferedBytes: number): void {
     this.#unfinished.add(this.#countedUser, -this.#countedBytes);
     this.#countedUser = this.#client.isLoggedIn ? this.#client.session.principal.name : "";
-    this.#unfinished.add(this.#countedUser, heldBytes);
-    this.#countedBytes = heldBytes;
+    this.#unfinished.add(this.#countedUser, bufferedBytes);
+    this.#countedBytes = bufferedBytes;
   }
 
   #refuseTooMuch(): void {

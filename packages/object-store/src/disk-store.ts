@@ -1,4 +1,12 @@
-import { type Disk, hasCode, makeDirectory, parentOf, type Random, RingtideError, randomId } from "@ringtide/common";
+import {
+  type Disk,
+  hasCode,
+  makeDirectory,
+  parentDirectory,
+  type Random,
+  RingtideError,
+  randomId,
+} from "@ringtide/common";
 import { fileUrlOf, NO_HARD_LINKS } from "@ringtide/common/node";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 
@@ -56,14 +64,14 @@ export class DiskStore implements BrowsableStore {
     } finally {
       await this.#disk.unlink(part);
     }
-    await this.#disk.syncDir(parentOf(path));
+    await this.#disk.syncDir(parentDirectory(path));
     return true;
   }
 
   async put(name: string, content: Content, signal?: AbortSignal): Promise<void> {
     const path = this.#pathOf(name);
     await this.#disk.rename(await this.#write(path, content, signal), path);
-    await this.#disk.syncDir(parentOf(path));
+    await this.#disk.syncDir(parentDirectory(path));
   }
 
   async *list(folder: string): AsyncGenerator<StoredObject> {
@@ -103,7 +111,7 @@ export class DiskStore implements BrowsableStore {
 
   /** Writes a temporary file next to `path`, and returns its path. */
   async #write(path: string, content: Content, signal?: AbortSignal): Promise<string> {
-    await makeDirectory(this.#disk, parentOf(path));
+    await makeDirectory(this.#disk, parentDirectory(path));
     const part = `${path}.${randomId(this.#random).toString(36)}.part`;
     const file = await this.#disk.open(part, "create");
     try {

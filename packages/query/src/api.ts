@@ -107,7 +107,7 @@ export interface QueryOptions {
 
 /** What a query has done so far. It is current from the query's start, unlike a result, which needs the columns. */
 interface QueryProgress {
-  heldBytes: () => number;
+  bufferedBytes: () => number;
   /** The number of result rows that were read. */
   rows: number;
 }

@@ -115,7 +115,7 @@ export class MemoryBudget {
   }
 
   /** All memory of the query, with that of its tasks in worker threads. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     return this.#usedBytes + this.#taskBytes;
   }
 
@@ -124,7 +124,7 @@ export class MemoryBudget {
     const shared = this.#shared;
     // Tasks leave half of the node's memory alone, which new queries need.
     return (
-      this.heldBytes + bytes <= this.maxBytes &&
+      this.bufferedBytes + bytes <= this.maxBytes &&
       (shared === undefined || shared.usedBytes + bytes <= shared.maxBytes / 2)
     );
   }

@@ -1,6 +1,6 @@
 /* What a statement tells its user besides the result. Code reads the kind and the level of a note, never its text. */
 
-export type NoteKind =
+type NoteKind =
   /** No code treats the note specially. */
   | "general"
   /** An exact path names no series. */

@@ -83,12 +83,12 @@ function resultsOf(
   type: SeriesTypeName,
   pieces: readonly Piece[],
 ): Record<string, Column | undefined> {
-  let heldBytes = 0;
+  let bufferedBytes = 0;
   const created: Accumulators[] = [];
   const filled = (names: readonly AggregateName[], own: readonly Piece[]): Accumulators => {
     const calls = names.map((one) => callFor(one, type));
     const accumulators = new Accumulators(calls, [SeriesType[type]], (bytes) => {
-      heldBytes += bytes;
+      bufferedBytes += bytes;
     });
     accumulators.resize(3);
     for (const piece of own) add(accumulators, piece);
@@ -128,7 +128,7 @@ function resultsOf(
     results.partials = finishPartials(name, callFor(name, type).type, parts);
   }
   for (const accumulators of created) accumulators.release(CELL);
-  expect(heldBytes, "released cells hold no memory").toBe(0);
+  expect(bufferedBytes, "released cells hold no memory").toBe(0);
   return results;
 }
 

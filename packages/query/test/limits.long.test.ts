@@ -66,11 +66,11 @@ describe("the memory of a query", () => {
     const windows = "group by ([0, 2000), 1ms)";
     const items = "sum(s * 2), first_value(s * 2), last_value(s * 2)";
     const result = await cluster.query(`select ${items} from root.g.* ${windows} align by device`);
-    const heldBytes: number[] = [];
-    for await (const batch of result.batches) if (batch.rows > 0) heldBytes.push(result.heldBytes());
-    expect(heldBytes).toHaveLength(9);
-    expect(Math.min(...heldBytes)).toBeGreaterThan(2000 * 100);
-    expect(Math.max(...heldBytes)).toBeLessThan(2 * Math.min(...heldBytes));
+    const bufferedBytes: number[] = [];
+    for await (const batch of result.batches) if (batch.rows > 0) bufferedBytes.push(result.heldBytes());
+    expect(bufferedBytes).toHaveLength(9);
+    expect(Math.min(...bufferedBytes)).toBeGreaterThan(2000 * 100);
+    expect(Math.max(...bufferedBytes)).toBeLessThan(2 * Math.min(...bufferedBytes));
   });
 
   it.each(["device", "tags(host)"])("holds the texts of overlapping windows of few hosts, by %s", async (key) => {

@@ -41,9 +41,9 @@ async function open(): Promise<TestCluster> {
 /** Returns the query's peak accounted memory, on the coordinator and on the replica. */
 async function peakBytes(cluster: TestCluster, sql: string): Promise<number> {
   let [ms, peak] = [0, 0];
-  let heldBytes = () => 0;
+  let bufferedBytes = () => 0;
   const sample = () => {
-    peak = Math.max(peak, heldBytes() + cluster.memory.usedBytes);
+    peak = Math.max(peak, bufferedBytes() + cluster.memory.usedBytes);
   };
   // Time advances whenever the clock is read, so that the query yields often.
   cluster.clock = {
@@ -55,7 +55,7 @@ async function peakBytes(cluster: TestCluster, sql: string): Promise<number> {
     },
   };
   const result = await cluster.query(sql);
-  heldBytes = () => result.heldBytes();
+  bufferedBytes = () => result.heldBytes();
   for await (const _ of result.batches) sample();
   return peak;
 }

@@ -28,10 +28,10 @@ it("SELECT LAST sends long texts before it holds them all", async () => {
   await engines.flush();
   const beforeBytes = liveBytes();
   const result = await clusterOf(engines).query("SELECT LAST * FROM root.g.*");
-  let heldBytes: number | undefined;
+  let bufferedBytes: number | undefined;
   let rows = 0;
   for await (const batch of result.batches) {
-    heldBytes ??= liveBytes() - beforeBytes;
+    bufferedBytes ??= liveBytes() - beforeBytes;
     for (let row = 0; row < batch.rows; row++, rows++) {
       const device = devices[rows >> 1] as string;
       const [path, value] = [0, 1].map((column) => valueAt(batch.columns[column] as Column, row));
@@ -39,7 +39,7 @@ it("SELECT LAST sends long texts before it holds them all", async () => {
     }
   }
   expect(rows).toBe(2 * devices.length);
-  if (checksSpeed) expect(heldBytes).toBeLessThan((devices.length * textOf("").length) / 2);
+  if (checksSpeed) expect(bufferedBytes).toBeLessThan((devices.length * textOf("").length) / 2);
 });
 
 it.each([

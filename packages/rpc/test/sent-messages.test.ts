@@ -13,7 +13,7 @@ const MESSAGE_BYTES = 100;
 setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");
 
-function heldBytes(): number {
+function bufferedBytes(): number {
   collectGarbage();
   return process.memoryUsage().arrayBuffers;
 }
@@ -43,12 +43,12 @@ it("keeps no sent messages in memory on a stream that the peer never answers", a
   });
   try {
     const stream = connection.duplex("Listen");
-    const before = heldBytes();
+    const before = bufferedBytes();
     for (let i = 0; i < MESSAGES; i++) stream.write(new Uint8Array(MESSAGE_BYTES));
     await allReceived.promise;
     expect(received).toBe(MESSAGES);
     await expect.poll(() => stream.queuedBytes).toBe(0);
-    if (checksSpeed) await expect.poll(() => heldBytes() - before).toBeLessThan((MESSAGES * MESSAGE_BYTES) / 2);
+    if (checksSpeed) await expect.poll(() => bufferedBytes() - before).toBeLessThan((MESSAGES * MESSAGE_BYTES) / 2);
   } finally {
     connection.close();
     await listener.close(0);

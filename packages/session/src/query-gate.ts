@@ -78,7 +78,7 @@ export interface QueryPlace {
   readonly user: string;
   state: "works" | "rests" | "left";
   /** The memory that the query holds while it waits for its client. */
-  heldBytes: number;
+  bufferedBytes: number;
 }
 
 interface Waiter {
@@ -156,7 +156,7 @@ export class QueryGate {
   async enter(owner: QueryOwner, statement: string, signal: AbortSignal): Promise<QueryPlace> {
     const bytes = WAITING_BYTES + statement.length * BYTES_PER_CHARACTER;
     this.#refuseWhenFull(owner, bytes);
-    const place: QueryPlace = { owner, user: owner.principal.name, state: "rests", heldBytes: 0 };
+    const place: QueryPlace = { owner, user: owner.principal.name, state: "rests", bufferedBytes: 0 };
     this.#waitingBytes.add(place.user, bytes);
     try {
       await this.#turn(place, "fresh", signal);
@@ -171,7 +171,7 @@ export class QueryGate {
     const user = owner.principal.name;
     if (!this.#mayStartAtOnce(user)) return undefined;
     this.#refuseWhenFull(owner, 0);
-    const place: QueryPlace = { owner, user, state: "rests", heldBytes: 0 };
+    const place: QueryPlace = { owner, user, state: "rests", bufferedBytes: 0 };
     this.#begin(place);
     return place;
   }
@@ -217,13 +217,13 @@ export class QueryGate {
     return new RingtideError("OVERLOADED", message, { details: { retryAfterMs } });
   }
 
-  /** Releases the slot of a query that waits for its client and holds `heldBytes` meanwhile. */
-  rest(place: QueryPlace, heldBytes: number): void {
+  /** Releases the slot of a query that waits for its client and holds `bufferedBytes` meanwhile. */
+  rest(place: QueryPlace, bufferedBytes: number): void {
     if (place.state !== "works") return;
     this.#freeSlot(place);
-    this.#restingBytes.add(place.user, heldBytes);
+    this.#restingBytes.add(place.user, bufferedBytes);
     place.state = "rests";
-    place.heldBytes = heldBytes;
+    place.bufferedBytes = bufferedBytes;
     this.#admit();
   }
 
@@ -264,7 +264,7 @@ export class QueryGate {
 
   leave(place: QueryPlace): void {
     if (place.state === "works") this.#freeSlot(place);
-    if (place.state === "rests") this.#restingBytes.add(place.user, -place.heldBytes);
+    if (place.state === "rests") this.#restingBytes.add(place.user, -place.bufferedBytes);
     place.state = "left";
     this.#admit();
   }
@@ -303,7 +303,7 @@ export class QueryGate {
 
   #begin(place: QueryPlace): void {
     this.#spare = this.#working.total >= this.#mostWorking ? place : undefined;
-    this.#restingBytes.add(place.user, -place.heldBytes);
+    this.#restingBytes.add(place.user, -place.bufferedBytes);
     this.#working.add(place.user, 1);
     place.state = "works";
   }

@@ -12,7 +12,7 @@ export interface Numbering {
 
 /** The live figures of one query. */
 export interface QueryFigures {
-  heldBytes: () => number;
+  bufferedBytes: () => number;
   rows: number;
   /** The execution time, without the waits for admission and for the client. */
   readonly workedMs: () => number;

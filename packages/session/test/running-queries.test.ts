@@ -18,7 +18,11 @@ function started() {
   return { time, queries, begin };
 }
 
-const figures = (workedMs: number, rows = 0, bytes = 0) => ({ workedMs: () => workedMs, rows, heldBytes: () => bytes });
+const figures = (workedMs: number, rows = 0, bytes = 0) => ({
+  workedMs: () => workedMs,
+  rows,
+  bufferedBytes: () => bytes,
+});
 
 async function rowsOf(queries: RunningQueries) {
   const rows: unknown[] = [];

@@ -105,12 +105,12 @@ export class SendStream {
   async #readChunk(sequence: number, chunk: SyncChunk, range: IncomingRange): Promise<void> {
     const { memory, compression, calls, chunkBytes, joinedBytes } = this.#options;
     this.#heard(range, chunk.items.length);
-    const heldBytes = memoryOf(chunk, chunkBytes);
-    await memory.take(heldBytes, this.#cut.signal);
+    const bufferedBytes = memoryOf(chunk, chunkBytes);
+    await memory.take(bufferedBytes, this.#cut.signal);
     const sinceMs = calls.nowMs;
     const outcomes: Outcome[] = [];
     const end = () => {
-      memory.give(heldBytes);
+      memory.give(bufferedBytes);
       const outcome = joined(outcomes);
       if (outcome.error === undefined) calls.inserted(sinceMs, outcome.affected);
       this.#answer(sequence, outcome);

@@ -5,7 +5,7 @@ import { FRAME_HEAD_BYTES } from "./calls.ts";
 export class Frames {
   readonly #maxBytes: number;
   #pieces: Uint8Array[] = [];
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   /** The length of the current message without its header, or undefined until the header has arrived. */
   #wanted: number | undefined;
 
@@ -15,12 +15,12 @@ export class Frames {
 
   add(piece: Uint8Array): void {
     this.#pieces.push(piece);
-    this.#heldBytes += piece.length;
+    this.#bufferedBytes += piece.length;
   }
 
   /** The bytes received but not yet returned as a message. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+  get bufferedBytes(): number {
+    return this.#bufferedBytes;
   }
 
   /** Returns the next message, or undefined if it is incomplete. Throws FRAME_MALFORMED if it is too long. */
@@ -39,8 +39,8 @@ export class Frames {
   }
 
   #take(count: number): Uint8Array | undefined {
-    if (this.#heldBytes < count) return undefined;
-    this.#heldBytes -= count;
+    if (this.#bufferedBytes < count) return undefined;
+    this.#bufferedBytes -= count;
     const [first = new Uint8Array(0)] = this.#pieces;
     if (first.length >= count) {
       this.#keepRest(first, count, 1);

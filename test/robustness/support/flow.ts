@@ -21,7 +21,7 @@ const RETRANSMIT_MS = 200;
 /** The payload of a packet. On a link with limited bandwidth, loss is decided per packet. */
 const PACKET_BYTES = 1400;
 /** A flow that buffers more than this stops reading, so the sender's socket fills up. */
-const MAX_HELD_BYTES = 256 * 1024;
+const MAX_BUFFERED_BYTES = 256 * 1024;
 
 /** The bytes of one connection in one direction. */
 export class Flow {
@@ -29,7 +29,7 @@ export class Flow {
   readonly #to: Socket;
   readonly #direction: Direction;
   readonly #held: { readonly bytes: Buffer; readonly dueMs: number }[] = [];
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #lastDueMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #isEnded = false;
@@ -59,7 +59,7 @@ export class Flow {
         const packet = bytes.subarray(at, at + PACKET_BYTES);
         this.#hold(packet, (packet.length * 1000) / bytesPerSecond);
       }
-    if (this.#heldBytes > MAX_HELD_BYTES) this.#from.pause();
+    if (this.#bufferedBytes > MAX_BUFFERED_BYTES) this.#from.pause();
     this.pump();
   }
 
@@ -72,7 +72,7 @@ export class Flow {
     const lateMs = delayMs + (loss > 0 && Math.random() < loss ? RETRANSMIT_MS : 0);
     this.#lastDueMs = Math.max(this.#lastDueMs, sentMs + lateMs);
     this.#held.push({ bytes, dueMs: this.#lastDueMs });
-    this.#heldBytes += bytes.length;
+    this.#bufferedBytes += bytes.length;
   }
 
   /** Forwards all chunks that are due, unless the direction is blocked. */
@@ -90,8 +90,8 @@ export class Flow {
         return;
       }
       this.#held.shift();
-      this.#heldBytes -= first.bytes.length;
-      if (this.#heldBytes <= MAX_HELD_BYTES) this.#from.resume();
+      this.#bufferedBytes -= first.bytes.length;
+      if (this.#bufferedBytes <= MAX_BUFFERED_BYTES) this.#from.resume();
       if (!this.#to.write(first.bytes)) return;
     }
   }

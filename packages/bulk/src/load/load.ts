@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import type { Session } from "@ringtide/client";
 import { asRingtideError, type Disk, hasCode, type Precision, withQuotedEnd } from "@ringtide/common";
-import { Encoding, type Found, type FoundFile, nodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
+import { Encoding, type Found, type FoundFile, iotdbNodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
 import { storageGroupsOf } from "../storage-groups.ts";
 import type { ResumeFile } from "../writing/resume-file.ts";
 import { Gathering, inPrecision, type Rows } from "../writing/rows.ts";
@@ -177,8 +177,8 @@ export class Load {
   /** Without --sg-level and outside a data directory, the cluster chooses the storage group. */
   async #makeStorageGroup(device: string, database: string | undefined): Promise<void> {
     const { flags, session } = this.#parts;
-    const ofFolder = nodesOf(database ?? "").map(ownNode);
-    const nodes = nodesOf(device);
+    const ofFolder = iotdbNodesOf(database ?? "").map(ownNode);
+    const nodes = iotdbNodesOf(device);
     const isInFolder = ofFolder.length > 1 && ofFolder.every((node, i) => node === nodes[i]);
     if (flags.sgLevel === undefined && !isInFolder) return;
     const path = nodes.slice(0, flags.sgLevel === undefined ? ofFolder.length : flags.sgLevel + 1).join(".");
@@ -195,7 +195,7 @@ export class Load {
   async #reportMissingDatabase(path: string): Promise<void> {
     const { session, flags, say } = this.#parts;
     // By default, an insert creates the same database.
-    if (flags.sgLevel === undefined && nodesOf(path).length === 2) return;
+    if (flags.sgLevel === undefined && iotdbNodesOf(path).length === 2) return;
     if (this.#hasWarnedOfDatabases || (await storageGroupsOf(session))?.includes(path) === true) return;
     this.#hasWarnedOfDatabases = true;
     say(

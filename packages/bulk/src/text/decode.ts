@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { markedEncoding, RingtideError } from "@ringtide/common";
 
 /** Longer than any statement that a node accepts. */
 const LONGEST_LINE_BYTES = 64 * 1024 * 1024;
@@ -118,14 +118,6 @@ class LineDecoder {
       : "specify the encoding with --encoding, for example --encoding gbk or --encoding latin1";
     return new RingtideError("SQL_SYNTAX", `${place} is not valid ${this.#encoding.toUpperCase()}: ${hint}`);
   }
-}
-
-/** Returns the encoding of the byte order mark, if there is one. */
-export function markedEncoding(start: Uint8Array): string | undefined {
-  const [first, second, third] = start;
-  if (first === 0xef && second === 0xbb && third === 0xbf) return "utf-8";
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
 }
 
 /** Returns the offset of the first invalid character. Decodes byte by byte, so it runs only on a rejected line. */

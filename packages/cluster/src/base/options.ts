@@ -156,12 +156,12 @@ export interface ClusterOptions {
   /** For tests: the rows of a merged block. Data files depend on it, so all nodes need the same value. */
   readonly blockRows?: number | undefined;
 
-  /** Runs a query fragment on a replica. The query package implements this function, and sets `heldBytes`. */
+  /** Runs a query fragment on a replica. The query package implements this function, and sets `bufferedBytes`. */
   readonly runFragment: (
     fragment: Uint8Array,
     reader: EngineReader,
     signal: AbortSignal,
-    progress: { heldBytes: () => number },
+    progress: { bufferedBytes: () => number },
   ) => AsyncIterable<ReadMessage>;
   /** Compiles the condition of a `SeriesFilter`. The query package implements this function too. */
   readonly compileTagTest: (condition: string) => TagTest;

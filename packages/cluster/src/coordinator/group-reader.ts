@@ -73,7 +73,7 @@ export interface FragmentOptions {
 interface RunningFragment {
   readonly node: NodeId;
   readonly query: number;
-  heldBytes: () => number;
+  bufferedBytes: () => number;
 }
 
 interface GroupReaderParts {
@@ -100,7 +100,7 @@ interface Fragment {
   readonly beginWithinMs: number;
 }
 
-type LocalFragment = Omit<Fragment, "beginWithinMs"> & Omit<RunningFragment, "heldBytes">;
+type LocalFragment = Omit<Fragment, "beginWithinMs"> & Omit<RunningFragment, "bufferedBytes">;
 
 /** A read that fails repeatedly waits this much longer each time before it resumes. */
 const RESUME_PAUSE_MS = 100;
@@ -330,7 +330,7 @@ export class GroupReader {
   }
 
   #run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): Messages {
-    const running = { node, query, heldBytes: () => 0 };
+    const running = { node, query, bufferedBytes: () => 0 };
     const open = () => {
       this.running.add(running);
       return this.#parts.options.runFragment(fragment, this.storageOf(group, epoch), signal, running);

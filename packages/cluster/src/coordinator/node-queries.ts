@@ -76,7 +76,7 @@ export class NodeQueries {
   answer(request: QueriesRequest): QueriesResponse {
     if (request.maxSlow === undefined) return this.own.answer(request);
     const { running } = this.#parts.coordinator.reader;
-    const fragments = Array.from(running, ({ node, query, heldBytes }) => [node, query, heldBytes()] as const);
+    const fragments = Array.from(running, ({ node, query, bufferedBytes }) => [node, query, bufferedBytes()] as const);
     return { ...this.own.report(request.maxSlow), fragments };
   }
 

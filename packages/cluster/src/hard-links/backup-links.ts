@@ -3,7 +3,7 @@ import { dataFilesOf, type FileIdentity, type ReplicaStorage, stateFileOf } from
 import { BACKUP_LINKS_MS, BACKUP_READ_BYTES, type LinkedFile, type LinkedGroup } from "@ringtide/proto";
 import { FileReader, readAt } from "@ringtide/tsfile";
 import { temporaryLinksIn } from "../disks/temporary-links.ts";
-import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
+import { type LinkDirectory, PinnedLinks } from "../snapshot/pinned-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
 export interface BackupLinksOptions extends LinksOptions {
@@ -25,7 +25,7 @@ interface LinkRequest extends OfLinks {
   readonly index: number;
 }
 
-interface Held extends OfLinks, LinkDirectory {
+interface Pinned extends OfLinks, LinkDirectory {
   /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
   readonly state: FileIdentity;
@@ -43,7 +43,7 @@ const MAX_RUNS = 8;
  */
 export class BackupLinks {
   readonly #options: BackupLinksOptions;
-  readonly #held: HeldLinks<Held>;
+  readonly #pinned: PinnedLinks<Pinned>;
   readonly #rate: ByteRate;
   readonly #closed = new AbortController();
   #made = 0;
@@ -51,9 +51,9 @@ export class BackupLinks {
   constructor(options: BackupLinksOptions) {
     this.#options = options;
     const { disk, clock, logger } = options;
-    const onRemovalFailure = ({ directory }: Held, error: unknown) =>
+    const onRemovalFailure = ({ directory }: Pinned, error: unknown) =>
       logger.warn("failed to remove the backup's hard links", { directory, reason: String(error) });
-    this.#held = new HeldLinks({ disk, clock, keepMs: BACKUP_LINKS_MS, onRemovalFailure });
+    this.#pinned = new PinnedLinks({ disk, clock, keepMs: BACKUP_LINKS_MS, onRemovalFailure });
     this.#rate = new ByteRate(options.clock, options.snapshotBytesPerSecond);
   }
 
@@ -65,7 +65,7 @@ export class BackupLinks {
     const { group } = request;
     const deadline = new Deadline(this.#options.clock, LINK_MS);
     const storage = await this.#storageAt(request, deadline);
-    const { held, linked } = await this.#held.change(() => this.#export(request, storage));
+    const { pinned, linked } = await this.#pinned.change(() => this.#export(request, storage));
     try {
       if (!(await this.#options.confirmState(group, deadline.leftMs)))
         throw new RingtideError(
@@ -73,7 +73,7 @@ export class BackupLinks {
           `${groupName(group)}: the other replicas have no checkpoint to compare with yet`,
         );
     } catch (error) {
-      this.#drop(held, "the other replicas did not confirm the state");
+      this.#drop(pinned, "the other replicas did not confirm the state");
       throw error;
     }
     return linked;
@@ -97,7 +97,7 @@ export class BackupLinks {
   async #export({ run, group }: OfLinks, storage: ReplicaStorage) {
     const { disk, clock, logger } = this.#options;
     this.#closed.signal.throwIfAborted();
-    const runs = new Set(this.#held.all.map((held) => held.run));
+    const runs = new Set(this.#pinned.all.map((pinned) => pinned.run));
     if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups are already running`);
     const before = this.#find({ run, group });
     if (before !== undefined) this.#drop(before, "replaced by newer links");
@@ -108,11 +108,11 @@ export class BackupLinks {
       for (const file of dataFilesOf(manifest)) described.push(await this.#describe(group, directory, file));
       const files = new Map(described.map(({ name, sizeBytes }) => [name, sizeBytes]));
       const state = stateFileOf(manifest);
-      const held = { run, group, directory, files, state, touchedMs: clock.monotonicMs() };
-      this.#held.add(held);
+      const pinned = { run, group, directory, files, state, touchedMs: clock.monotonicMs() };
+      this.#pinned.add(pinned);
       const { index, groupState } = manifest;
       logger.info("files linked for a backup", { group: groupName(group), index, files: files.size });
-      return { held, linked: { index, groupState, state, files: described } };
+      return { pinned, linked: { index, groupState, state, files: described } };
     } catch (error) {
       await disk.removeDir(directory);
       throw error;
@@ -141,22 +141,22 @@ export class BackupLinks {
     }
   }
 
-  #find({ run, group }: OfLinks): Held | undefined {
-    return this.#held.all.find((held) => held.run === run && held.group === group);
+  #find({ run, group }: OfLinks): Pinned | undefined {
+    return this.#pinned.all.find((pinned) => pinned.run === run && pinned.group === group);
   }
 
   /** Reads the next chunk of a linked file. Throws DISK_NOT_FOUND if the links were released. */
   async read(request: OfLinks & { readonly name: string; readonly offset: number }): Promise<Uint8Array> {
     const { group, name, offset } = request;
     const { disk } = this.#options;
-    const held = this.#find(request);
-    const sizeBytes = name === held?.state.name ? held.state.sizeBytes : held?.files.get(name);
-    if (held === undefined || sizeBytes === undefined)
+    const pinned = this.#find(request);
+    const sizeBytes = name === pinned?.state.name ? pinned.state.sizeBytes : pinned?.files.get(name);
+    if (pinned === undefined || sizeBytes === undefined)
       throw new RingtideError("DISK_NOT_FOUND", `the backup's hard links for ${groupName(group)} were released`);
-    this.#held.touch(held);
+    this.#pinned.touch(pinned);
     const length = Math.max(0, Math.min(BACKUP_READ_BYTES, sizeBytes - offset));
     await this.#rate.passed(length, this.#closed.signal);
-    const path = `${held.directory}/${name}`;
+    const path = `${pinned.directory}/${name}`;
     const file = await disk.open(path, "read");
     try {
       return await this.#reading(group, name, readAt(file, path, offset, length));
@@ -167,47 +167,47 @@ export class BackupLinks {
 
   /** Called when the backup program read a file that does not match its digest. */
   distrust(links: OfLinks, name: string): void {
-    const held = this.#find(links);
-    if (held === undefined) return;
-    if (held.files.has(name)) this.#options.onRotten(held.group, name);
-    this.#drop(held, `${name} is damaged`);
+    const pinned = this.#find(links);
+    if (pinned === undefined) return;
+    if (pinned.files.has(name)) this.#options.onRotten(pinned.group, name);
+    this.#drop(pinned, `${name} is damaged`);
   }
 
   /** Keeps the run's links from expiring. */
   keep(run: number): void {
-    for (const held of this.#held.all) if (held.run === run) this.#held.touch(held);
+    for (const pinned of this.#pinned.all) if (pinned.run === run) this.#pinned.touch(pinned);
   }
 
   hasLinksOf(run: number): boolean {
-    return this.#held.all.some((held) => held.run === run);
+    return this.#pinned.all.some((pinned) => pinned.run === run);
   }
 
   /** Releases the run's links, and resolves when they are removed. */
   unlink(run: number): Promise<void> {
-    for (const held of this.#held.all) if (held.run === run) this.#drop(held, "the backup has ended");
-    return this.#held.idle();
+    for (const pinned of this.#pinned.all) if (pinned.run === run) this.#drop(pinned, "the backup has ended");
+    return this.#pinned.idle();
   }
 
   /** Releases links that are no longer needed, or that keep obsolete files while disk space is low. */
   tick(): void {
     const { replicaHealth } = this.#options;
-    for (const held of this.#held.all) {
-      if (this.#held.isExpired(held)) this.#drop(held, "the backup program stopped renewing them");
-      else if (replicaHealth.differs(held.group)) this.#drop(held, "the replica differs from the others");
+    for (const pinned of this.#pinned.all) {
+      if (this.#pinned.isExpired(pinned)) this.#drop(pinned, "the backup program stopped renewing them");
+      else if (replicaHealth.differs(pinned.group)) this.#drop(pinned, "the replica differs from the others");
     }
-    for (const held of linksWithoutRoom(this.#held.all, this.#options))
-      this.#drop(held, "disk space is low and the group no longer uses the files");
+    for (const pinned of linksWithoutRoom(this.#pinned.all, this.#options))
+      this.#drop(pinned, "disk space is low and the group no longer uses the files");
   }
 
-  #drop(held: Held, reason: string): void {
-    if (!this.#held.has(held)) return;
-    this.#options.logger.info("backup hard links released", { group: groupName(held.group), reason });
-    this.#held.drop(held);
+  #drop(pinned: Pinned, reason: string): void {
+    if (!this.#pinned.has(pinned)) return;
+    this.#options.logger.info("backup hard links released", { group: groupName(pinned.group), reason });
+    this.#pinned.drop(pinned);
   }
 
   /** Resolves when pending link and removal operations have finished. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    return this.#held.idle();
+    return this.#pinned.idle();
   }
 }

@@ -6,7 +6,7 @@ import {
   linkTrash,
   type ReplicaStorage,
 } from "@ringtide/engine";
-import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
+import { type LinkDirectory, PinnedLinks } from "../snapshot/pinned-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
 /** A request for the next change range of a feed in one group. */
@@ -33,7 +33,7 @@ export type TrashFinder = (
   dataDirectory: string,
 ) => Promise<readonly ArchivedTrash[]>;
 
-interface Held extends RangeRequest, LinkedRange, LinkDirectory {
+interface Pinned extends RangeRequest, LinkedRange, LinkDirectory {
   /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
   /** The storage that the links came from. Installing a snapshot replaces it, and its files. */
@@ -59,16 +59,16 @@ const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
 export class RangeLinks {
   readonly #options: LinksOptions;
   readonly #trashFor: TrashFinder;
-  readonly #held: HeldLinks<Held>;
+  readonly #pinned: PinnedLinks<Pinned>;
   readonly #closed = new AbortController();
 
   constructor(options: LinksOptions, trashFor: TrashFinder) {
     this.#options = options;
     this.#trashFor = trashFor;
     const { disk, clock, logger } = options;
-    const onRemovalFailure = ({ directory }: Held, error: unknown) =>
+    const onRemovalFailure = ({ directory }: Pinned, error: unknown) =>
       logger.warn("failed to remove the hard links of a change range", { directory, reason: String(error) });
-    this.#held = new HeldLinks({ disk, clock, keepMs: KEEP_MS, onRemovalFailure });
+    this.#pinned = new PinnedLinks({ disk, clock, keepMs: KEEP_MS, onRemovalFailure });
   }
 
   /** Removes links left over from before the restart. */
@@ -101,9 +101,9 @@ export class RangeLinks {
       // The replica may have moved to another disk since the last attempt.
       const path = this.#pathOf(request);
       try {
-        const held = await this.#held.change(() => this.#linked(request, path, storage));
-        await this.#confirm(held, deadline);
-        return { directory: held.directory, bytes: held.bytes };
+        const pinned = await this.#pinned.change(() => this.#linked(request, path, storage));
+        await this.#confirm(pinned, deadline);
+        return { directory: pinned.directory, bytes: pinned.bytes };
       } catch (error) {
         const isBehind = storage.appliedIndex < request.end.index && hasCode(error, "BORDER_UNKNOWN");
         const isEarly = isBehind || hasCode(error, "NO_CHECKPOINT");
@@ -113,16 +113,16 @@ export class RangeLinks {
     }
   }
 
-  async #confirm(held: Held, deadline: Deadline): Promise<void> {
-    if (held.isConfirmed) return;
-    const { group } = held;
+  async #confirm(pinned: Pinned, deadline: Deadline): Promise<void> {
+    if (pinned.isConfirmed) return;
+    const { group } = pinned;
     try {
-      held.isConfirmed = await this.#options.confirmState(group, deadline.leftMs);
+      pinned.isConfirmed = await this.#options.confirmState(group, deadline.leftMs);
     } catch (error) {
-      this.#drop(held, "the other replicas did not confirm the state");
+      this.#drop(pinned, "the other replicas did not confirm the state");
       throw error;
     }
-    if (held.isConfirmed) return;
+    if (pinned.isConfirmed) return;
     throw new RingtideError(
       "NO_CHECKPOINT",
       `${groupName(group)}: the other replicas have no checkpoint to compare with yet`,
@@ -135,16 +135,16 @@ export class RangeLinks {
     await this.#options.replicas.get(request.group)?.storage?.verify(this.#closed.signal, { name });
   }
 
-  async #linked(request: RangeRequest, directory: string, storage: ReplicaStorage): Promise<Held> {
+  async #linked(request: RangeRequest, directory: string, storage: ReplicaStorage): Promise<Pinned> {
     const { disk, clock, logger } = this.#options;
     const { feed, group, end } = request;
-    const known = this.#held.get(directory);
+    const known = this.#pinned.get(directory);
     const isSameState = known?.storage === storage && known.epoch === storage.epoch;
     if (isSameState && known.feed === feed && isSamePosition(known.end, end)) {
-      this.#held.touch(known);
+      this.#pinned.touch(known);
       return known;
     }
-    await this.#held.remove(directory);
+    await this.#pinned.remove(directory);
     const { epoch } = storage;
     await storage.exportRange(feed, end, directory);
     try {
@@ -158,18 +158,18 @@ export class RangeLinks {
     const files = new Map(await Promise.all(names.map(async (name) => [name, await sizeOf(name)] as const)));
     const bytes = files.values().reduce((sum, size) => sum + size, 0);
     const touchedMs = clock.monotonicMs();
-    const held = { ...request, directory, bytes, files, storage, epoch, isConfirmed: false, touchedMs };
-    this.#held.add(held);
+    const pinned = { ...request, directory, bytes, files, storage, epoch, isConfirmed: false, touchedMs };
+    this.#pinned.add(pinned);
     logger.info("change range linked", { group: groupName(group), copy: request.copy, end: end.index, bytes });
-    return held;
+    return pinned;
   }
 
   /** Releases the links. Returns false if there were none. */
   unlink(request: Pick<RangeRequest, "group" | "copy">): Promise<boolean> {
     const path = this.#pathOf(request);
-    return this.#held.change(async () => {
-      const isHeld = this.#held.get(path) !== undefined;
-      await this.#held.remove(path);
+    return this.#pinned.change(async () => {
+      const isHeld = this.#pinned.get(path) !== undefined;
+      await this.#pinned.remove(path);
       return isHeld;
     });
   }
@@ -181,39 +181,44 @@ export class RangeLinks {
 
   /** Keeps the links of this feed from expiring while they are being read. */
   keep(feed: number, group: GroupNumber): void {
-    for (const held of this.#held.all) if (held.feed === feed && held.group === group) this.#held.touch(held);
+    for (const pinned of this.#pinned.all)
+      if (pinned.feed === feed && pinned.group === group) this.#pinned.touch(pinned);
   }
 
   /** Releases links that are no longer needed, or that keep obsolete files while disk space is low. */
   tick(): void {
-    for (const held of this.#held.all) {
-      const reason = this.#reasonToDrop(held);
-      if (reason !== undefined) this.#drop(held, reason);
+    for (const pinned of this.#pinned.all) {
+      const reason = this.#reasonToDrop(pinned);
+      if (reason !== undefined) this.#drop(pinned, reason);
     }
-    for (const held of linksWithoutRoom(this.#held.all, this.#options))
-      this.#drop(held, "disk space is low and the group no longer uses the files");
+    for (const pinned of linksWithoutRoom(this.#pinned.all, this.#options))
+      this.#drop(pinned, "disk space is low and the group no longer uses the files");
   }
 
-  #drop(held: Held, reason: string): void {
-    this.#options.logger.info("change range links released", { group: groupName(held.group), copy: held.copy, reason });
-    this.#held.drop(held);
+  #drop(pinned: Pinned, reason: string): void {
+    this.#options.logger.info("change range links released", {
+      group: groupName(pinned.group),
+      copy: pinned.copy,
+      reason,
+    });
+    this.#pinned.drop(pinned);
   }
 
-  #reasonToDrop(held: Held): string | undefined {
-    const { group, storage, epoch } = held;
+  #reasonToDrop(pinned: Pinned): string | undefined {
+    const { group, storage, epoch } = pinned;
     const { replicas, replicaHealth } = this.#options;
     const now = replicas.get(group)?.storage;
     if (now === undefined) return "this node no longer has a replica of the group";
     if (now.epoch !== epoch) return "the group has split";
-    if (held.directory !== this.#pathOf(held)) return "the replica has moved to another disk";
+    if (pinned.directory !== this.#pathOf(pinned)) return "the replica has moved to another disk";
     if (now !== storage || replicaHealth.differs(group)) return "the replica's state is being replaced";
-    return this.#held.isExpired(held) ? "not requested for 10 minutes" : undefined;
+    return this.#pinned.isExpired(pinned) ? "not requested for 10 minutes" : undefined;
   }
 
   /** Resolves when pending link and removal operations have finished. */
   close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    return this.#held.idle();
+    return this.#pinned.idle();
   }
 }
 

@@ -13,7 +13,7 @@ import { createDigest } from "@ringtide/tsfile";
 import type { GroupDisks } from "../base/group-disks.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import { type FileRange, readChunks } from "./file-stream.ts";
-import { HeldLinks, type LinkDirectory } from "./held-links.ts";
+import { type LinkDirectory, PinnedLinks } from "./pinned-links.ts";
 
 export interface SnapshotSourceOptions {
   readonly disk: Disk;
@@ -34,7 +34,7 @@ interface WantedSnapshot {
   readonly allowsDamaged?: boolean;
 }
 
-interface Held extends LinkDirectory {
+interface Pinned extends LinkDirectory {
   readonly group: GroupNumber;
   readonly manifest: SnapshotManifest;
   readers: number;
@@ -54,9 +54,9 @@ const FOLDER = "snapshots";
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
-  readonly #held: HeldLinks<Held>;
+  readonly #pinned: PinnedLinks<Pinned>;
   /** Snapshots that are being created. Their index will be at least `fromIndex`. */
-  readonly #opening = new Map<GroupNumber, { readonly held: Promise<Held>; readonly fromIndex: number }>();
+  readonly #opening = new Map<GroupNumber, { readonly pinned: Promise<Pinned>; readonly fromIndex: number }>();
   readonly #rate: ByteRate;
   #readers = 0;
 
@@ -64,15 +64,15 @@ export class SnapshotSource {
     this.#options = options;
     this.#rate = new ByteRate(options.clock, options.bytesPerSecond);
     const { disk, clock, logger, keepMs } = options;
-    const onRemovalFailure = ({ group }: Held, error: unknown) => {
+    const onRemovalFailure = ({ group }: Pinned, error: unknown) => {
       const { code, message } = asRingtideError(error);
       logger.warn("an old snapshot could not be removed", { code, group: groupName(group), reason: message });
     };
-    this.#held = new HeldLinks({ disk, clock, keepMs, onRemovalFailure });
+    this.#pinned = new PinnedLinks({ disk, clock, keepMs, onRemovalFailure });
   }
 
-  #heldOf(group: GroupNumber): Held | undefined {
-    return this.#held.all.find((held) => held.group === group);
+  #pinnedOf(group: GroupNumber): Pinned | undefined {
+    return this.#pinned.all.find((pinned) => pinned.group === group);
   }
 
   /** Removes snapshots left over from before the restart. */
@@ -97,17 +97,17 @@ export class SnapshotSource {
   ): Promise<SnapshotManifest> {
     let opening = this.#opening.get(group);
     if (opening === undefined) {
-      const held = this.#heldOf(group);
+      const pinned = this.#pinnedOf(group);
       const nowMs = this.#options.clock.monotonicMs();
       const isOfUse =
-        held !== undefined &&
-        held.manifest.index + 1 >= firstIndex &&
-        (allowsDamaged || held.manifest.damaged === undefined);
-      if (isOfUse && held.manifest.index >= fromIndex) {
-        this.#held.touch(held);
-        return held.manifest;
+        pinned !== undefined &&
+        pinned.manifest.index + 1 >= firstIndex &&
+        (allowsDamaged || pinned.manifest.damaged === undefined);
+      if (isOfUse && pinned.manifest.index >= fromIndex) {
+        this.#pinned.touch(pinned);
+        return pinned.manifest;
       }
-      if (isOfUse && (held.readers > 0 || nowMs - held.touchedMs < IN_USE_MS))
+      if (isOfUse && (pinned.readers > 0 || nowMs - pinned.touchedMs < IN_USE_MS))
         throw new RingtideError(
           "OVERLOADED",
           `an earlier snapshot of ${groupName(group)} is being fetched: retry later`,
@@ -115,30 +115,30 @@ export class SnapshotSource {
       this.letGo(group);
       const { checkpointIndex } = exporter;
       const exported = this.#export(group, exporter, allowsDamaged).finally(() => this.#opening.delete(group));
-      opening = { held: exported, fromIndex: checkpointIndex };
+      opening = { pinned: exported, fromIndex: checkpointIndex };
       this.#opening.set(group, opening);
     }
-    return (await opening.held).manifest;
+    return (await opening.pinned).manifest;
   }
 
-  async #export(group: GroupNumber, exporter: SnapshotExporter, allowsDamaged: boolean): Promise<Held> {
+  async #export(group: GroupNumber, exporter: SnapshotExporter, allowsDamaged: boolean): Promise<Pinned> {
     const { disk, clock, logger } = this.#options;
     const directory = `${this.#options.disks.directoryOf(group)}/${FOLDER}/${group}`;
     // A new snapshot of the same group uses the same directory.
-    await this.#held.idle();
+    await this.#pinned.idle();
     await disk.removeDir(directory);
     await disk.mkdir(directory);
     const manifest = await exporter.exportSnapshot(directory, { allowsDamaged });
-    const held = { group, manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
-    this.#held.add(held);
+    const pinned = { group, manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
+    this.#pinned.add(pinned);
     logger.info("snapshot created", { group: groupName(group), index: manifest.index, files: manifest.files.length });
-    return held;
+    return pinned;
   }
 
   /** Throws DISK_NOT_FOUND if the snapshot is not held. */
-  #require(group: GroupNumber, index: number): Held {
-    const held = this.#heldOf(group);
-    if (held?.manifest.index === index) return held;
+  #require(group: GroupNumber, index: number): Pinned {
+    const pinned = this.#pinnedOf(group);
+    if (pinned?.manifest.index === index) return pinned;
     throw new RingtideError(
       "DISK_NOT_FOUND",
       `no snapshot of ${groupName(group)} at ${index} is held here: request the snapshot again`,
@@ -147,7 +147,7 @@ export class SnapshotSource {
 
   /** Keeps the snapshot from expiring. Throws DISK_NOT_FOUND if it is not held. */
   renew(group: GroupNumber, index: number): void {
-    this.#held.touch(this.#require(group, index));
+    this.#pinned.touch(this.#require(group, index));
   }
 
   /**
@@ -162,36 +162,36 @@ export class SnapshotSource {
     offset: number,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const held = this.#require(group, index);
-    const file = held.manifest.files.find((one) => one.name === name);
+    const pinned = this.#require(group, index);
+    const file = pinned.manifest.files.find((one) => one.name === name);
     if (file === undefined)
       throw new RingtideError(
         "DISK_NOT_FOUND",
         `no file ${name} is in the snapshot of ${groupName(group)} at ${index}`,
       );
-    held.readers++;
+    pinned.readers++;
     try {
       // The digest covers the whole file, so a resumed transfer cannot be checked here. The receiver verifies all
       // files.
       const digest = offset === 0 ? await createDigest() : undefined;
-      for await (const chunk of this.send(`${held.directory}/${name}`, { offset }, signal)) {
-        this.#held.touch(held);
+      for await (const chunk of this.send(`${pinned.directory}/${name}`, { offset }, signal)) {
+        this.#pinned.touch(pinned);
         digest?.update(chunk);
         yield chunk;
       }
-      if (digest !== undefined && digest.hex() !== file.digest) throw this.#rotten(group, held, name);
+      if (digest !== undefined && digest.hex() !== file.digest) throw this.#rotten(group, pinned, name);
     } finally {
-      held.readers--;
+      pinned.readers--;
     }
   }
 
   /** Releases a snapshot that has a damaged file. The next one is created after the file is repaired. */
-  #rotten(group: GroupNumber, held: Held, name: string): RingtideError {
-    if (this.#held.has(held)) this.letGo(group);
+  #rotten(group: GroupNumber, pinned: Pinned, name: string): RingtideError {
+    if (this.#pinned.has(pinned)) this.letGo(group);
     this.#options.onRotten(group, name);
     return new RingtideError(
       "DISK_CORRUPT",
-      `${held.directory}/${name}, which was just sent, does not match its manifest: request another snapshot`,
+      `${pinned.directory}/${name}, which was just sent, does not match its manifest: request another snapshot`,
     );
   }
 
@@ -209,35 +209,36 @@ export class SnapshotSource {
 
   /** The number of snapshots that are held or being created. */
   get count(): number {
-    return this.#held.all.length + this.#opening.size;
+    return this.#pinned.all.length + this.#opening.size;
   }
 
   /** Entries after this index must stay in the group's log. Undefined if no snapshot needs them. */
   pinnedIndex(group: GroupNumber): number | undefined {
-    return this.#heldOf(group)?.manifest.index ?? this.#opening.get(group)?.fromIndex;
+    return this.#pinnedOf(group)?.manifest.index ?? this.#opening.get(group)?.fromIndex;
   }
 
   /** Releases expired snapshots. */
   tick(): void {
-    for (const held of this.#held.all) if (held.readers === 0 && this.#held.isExpired(held)) this.letGo(held.group);
+    for (const pinned of this.#pinned.all)
+      if (pinned.readers === 0 && this.#pinned.isExpired(pinned)) this.letGo(pinned.group);
   }
 
   /** Releases the snapshots that no receiver is using, before they expire. */
   releaseUnused(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    for (const { group, readers, touchedMs } of this.#held.all)
+    for (const { group, readers, touchedMs } of this.#pinned.all)
       if (readers === 0 && nowMs - touchedMs >= IN_USE_MS) this.letGo(group);
   }
 
   /** Releases the group's snapshot, if there is one, which unpins the log after it. */
   letGo(group: GroupNumber): void {
-    const held = this.#heldOf(group);
-    if (held === undefined) return;
-    this.#options.logger.info("snapshot released", { group: groupName(group), index: held.manifest.index });
-    this.#held.drop(held);
+    const pinned = this.#pinnedOf(group);
+    if (pinned === undefined) return;
+    this.#options.logger.info("snapshot released", { group: groupName(group), index: pinned.manifest.index });
+    this.#pinned.drop(pinned);
   }
 
   close(): Promise<void> {
-    return this.#held.idle();
+    return this.#pinned.idle();
   }
 }

@@ -2,6 +2,7 @@ import {
   FOREVER_MS,
   PathPattern,
   type Precision,
+  parentOf,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
@@ -38,7 +39,7 @@ function ttlsOfPatterns(ttls: readonly Ttl[], patterns: readonly string[]): read
   const tops = new Set<string>();
   for (const text of patterns) {
     const { isExact, nodes, prefixPath } = new PathPattern(text);
-    tops.add(isExact && nodes.length > 2 ? nodes.slice(0, -1).join(".") : prefixPath);
+    tops.add(isExact && nodes.length > 2 ? parentOf(nodes) : prefixPath);
   }
   return tops.has("root") ? ttls : Array.from(new Set(Array.from(tops).flatMap((top) => ttlsNear(ttls, top))));
 }

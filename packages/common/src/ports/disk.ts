@@ -87,15 +87,15 @@ export async function readTextIfThere(disk: Disk, path: string): Promise<string 
  * have created the directory without syncing it.
  */
 export async function makeDirectory(disk: Disk, path: string): Promise<void> {
-  const parents = [parentOf(path)];
-  for (let at = parentOf(path); !isTop(at) && (await disk.stat(at)) === undefined; at = parentOf(at))
-    parents.push(parentOf(at));
+  const parents = [parentDirectory(path)];
+  for (let at = parentDirectory(path); !isTop(at) && (await disk.stat(at)) === undefined; at = parentDirectory(at))
+    parents.push(parentDirectory(at));
   await disk.mkdir(path);
   for (const parent of parents.reverse()) await disk.syncDir(parent);
 }
 
 /** Returns the parent of a path, without accessing the disk. A root is its own parent. */
-export function parentOf(path: string): string {
+export function parentDirectory(path: string): string {
   const end = path.lastIndexOf("/");
   if (end < 0) return ".";
   const withSlash = path.slice(0, end + 1);

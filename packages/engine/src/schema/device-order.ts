@@ -1,5 +1,6 @@
+import { nodesOf } from "@ringtide/common";
 import type { Series } from "../api.ts";
-import { type Device, nodesOf } from "./device.ts";
+import type { Device } from "./device.ts";
 
 /** New devices are sorted in when there are this many, plus a share of the others, so that no reader sorts a fleet. */
 const MAX_UNSORTED = 2048;
@@ -68,7 +69,7 @@ export class DeviceOrder {
 
 /** Returns the first position after `at` whose device is not below the same node of the level. */
 export function afterNode(sorted: readonly Device[], at: number, level: number): number {
-  const nodes = nodesOf(sorted[at] as Device);
+  const nodes = nodesOf((sorted[at] as Device).path);
   const above = `${nodes.slice(0, level + 1).join(".")}.`;
   if (nodes.length <= level || sorted[at + 1]?.path.startsWith(above) !== true) return at + 1;
   return firstNot(sorted, at + 1, sorted.length, ({ path }) => path.startsWith(above));

@@ -1,4 +1,3 @@
-import { splitPath } from "@ringtide/common";
 import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import { IdRange, seriesIdsOf } from "../sources/series-ids.ts";
@@ -268,9 +267,4 @@ function bytesOf(properties: SeriesProperties | undefined): number {
   const { alias, attributes, settings } = properties;
   const pairs = (attributes?.size ?? 0) + (settings?.size ?? 0);
   return PROPERTIES_BYTES + (alias === undefined ? 0 : ALIAS_BYTES + nameBytes(alias)) + pairs * PAIR_BYTES;
-}
-
-/** Splits the path of a device, which is known to be valid. */
-export function nodesOf({ path }: Device): string[] {
-  return path.includes('"') ? splitPath(path) : path.split(".");
 }

@@ -1,7 +1,7 @@
-import { isWildcard, type PathPattern } from "@ringtide/common";
+import { isWildcard, nodesOf, type PathPattern, parentOf } from "@ringtide/common";
 import { seriesIdsOf, unionOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { type Device, nodesOf } from "./device.ts";
+import type { Device } from "./device.ts";
 import type { Schema } from "./schema.ts";
 
 /** Some series of one device. */
@@ -56,7 +56,7 @@ function matchRun(schema: Schema, { prefix, patterns }: Run): readonly Match[] {
 
 /** The series whose path is the pattern. */
 function matchOwn(schema: Schema, { nodes }: PathPattern): Match[] {
-  const device = schema.device(nodes.slice(0, -1).join("."));
+  const device = schema.device(parentOf(nodes));
   const series = device?.find(nodes.at(-1) ?? "");
   return device === undefined || series === undefined ? [] : [{ device, ids: seriesIdsOf([series.id]) }];
 }
@@ -68,7 +68,7 @@ function matchEach(devices: readonly Device[], patterns: readonly PathPattern[])
   const names = new Set(patterns.map(({ nodes }) => nodes.at(-1) ?? ""));
   const areDistinct = names.size === patterns.length && (names.size === 1 || !names.values().some(isWildcard));
   for (const device of devices) {
-    const path = nodesOf(device);
+    const path = nodesOf(device.path);
     const ids: number[] = [];
     let first = -1;
     let hasAll = false;

@@ -1,8 +1,8 @@
-import { type PathPattern, type SlotStrategy, slotOf, splitPath } from "@ringtide/common";
+import { nodesOf, type PathPattern, parentOf, type SlotStrategy, slotOf, splitPath } from "@ringtide/common";
 import type { DeviceFacts, OwnSchema, Series, SeriesProperties, TagFilter } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { Device, nodesOf } from "./device.ts";
+import { Device } from "./device.ts";
 import { afterNode, DeviceOrder, inPathOrder } from "./device-order.ts";
 import { Layouts } from "./layouts.ts";
 import { nameWeight } from "./name-sizes.ts";
@@ -253,7 +253,7 @@ export class Schema implements OwnSchema {
   *match(pattern: PathPattern, options: { readonly prefix: boolean }): Generator<Series> {
     const { nodes, exactPrefix } = pattern;
     if (exactPrefix.length === nodes.length) {
-      const own = this.find(nodes.slice(0, -1).join("."), nodes.at(-1) ?? "");
+      const own = this.find(parentOf(nodes), nodes.at(-1) ?? "");
       if (own !== undefined) yield own;
       if (!options.prefix || pattern.hasFixedDepth) return;
     }
@@ -294,7 +294,7 @@ export class Schema implements OwnSchema {
     for (let at = 0; at < devices.length; at++) {
       const device = devices[at] as Device;
       const isBelow = isAll && device.path.length > prefix.length;
-      if (device.isGone || !(isBelow || pattern.matchesPrefixOf(nodesOf(device)))) continue;
+      if (device.isGone || !(isBelow || pattern.matchesPrefixOf(nodesOf(device.path)))) continue;
       yield device.path;
       if (onePerNodeAt !== undefined) at = afterNode(devices, at, onePerNodeAt) - 1;
     }

@@ -42,7 +42,7 @@ export class ResponseMemory {
 
   /** Returns a function that sets the size of one response. It must be set to 0 in the end, unless `signal` aborts. */
   account(user: string, signal: AbortSignal): (bytes: number) => void {
-    let heldBytes = 0;
+    let bufferedBytes = 0;
     const release = (): void => hold(0);
     const hold = (bytes: number): void => {
       const counted = bytes <= FIRST_PIECE_BYTES || signal.aborted ? 0 : bytes;
@@ -51,12 +51,12 @@ export class ResponseMemory {
           "QUERY_TOO_LARGE",
           `the MessagePack response exceeds ${bytesText(MAX_RESPONSE_BYTES)}: use chunked=true, or JSON`,
         );
-      if (counted > heldBytes && this.#bytes.exceeds(user, counted - heldBytes, MAX_NODE_BYTES))
+      if (counted > bufferedBytes && this.#bytes.exceeds(user, counted - bufferedBytes, MAX_NODE_BYTES))
         throw new RingtideError("OVERLOADED", "the node holds too many large MessagePack responses: retry later");
-      if (heldBytes === 0 && counted > 0) signal.addEventListener("abort", release);
-      if (heldBytes > 0 && counted === 0) signal.removeEventListener("abort", release);
-      this.#bytes.add(user, counted - heldBytes);
-      heldBytes = counted;
+      if (bufferedBytes === 0 && counted > 0) signal.addEventListener("abort", release);
+      if (bufferedBytes > 0 && counted === 0) signal.removeEventListener("abort", release);
+      this.#bytes.add(user, counted - bufferedBytes);
+      bufferedBytes = counted;
     };
     return hold;
   }

@@ -83,7 +83,7 @@ export class Connection implements Sender {
   /** Until when the next message waits for the clock. It waits only once, so that other senders cannot starve it. */
   #delayedUntilMs: number | undefined;
   #pingAnsweredMs: number;
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #isPaused = false;
   #isCongested = false;
   /** The socket is closed. The packets that came before that are still handled. */
@@ -204,17 +204,17 @@ export class Connection implements Sender {
 
   /** Pauses or resumes the socket, and counts the buffered bytes against the node's limit. */
   #regulate(): void {
-    const { heldBytes, unreadBytes } = this.#frames;
+    const { bufferedBytes, unreadBytes } = this.#frames;
     const mustPause = this.#waitsSinceMs !== undefined && unreadBytes > SMALL_BYTES;
     if (mustPause && !this.#isPaused) this.link.pause();
     if (!mustPause && this.#isPaused) this.link.resume();
     this.#isPaused = mustPause;
-    const bytes = heldBytes === 0 ? 0 : CONNECTION_BYTES + heldBytes + (mustPause ? PIECE_BYTES : 0);
-    const moreBytes = bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
+    const bytes = bufferedBytes === 0 ? 0 : CONNECTION_BYTES + bufferedBytes + (mustPause ? PIECE_BYTES : 0);
+    const moreBytes = bytes - this.#bufferedBytes;
+    this.#bufferedBytes = bytes;
     if (this.#host.hold(this.#user, moreBytes)) return;
     // The connection limit bounds what small senders hold, as long as they are connected.
-    if (this.#hasHungUp || (moreBytes > 0 && heldBytes > SMALL_BYTES))
+    if (this.#hasHungUp || (moreBytes > 0 && bufferedBytes > SMALL_BYTES))
       throw new RingtideError("OVERLOADED", "too many MQTT messages wait on this node: retry later");
   }
 
@@ -232,9 +232,9 @@ export class Connection implements Sender {
 
   #accept({ client, isSessionPresent, assignedId }: Admission): void {
     this.#state = "open";
-    this.#host.hold(this.#user, -this.#heldBytes);
+    this.#host.hold(this.#user, -this.#bufferedBytes);
     this.#client = client;
-    this.#host.hold(this.#user, this.#heldBytes);
+    this.#host.hold(this.#user, this.#bufferedBytes);
     this.#heardMs = this.#host.clock.monotonicMs();
     this.#send({
       cmd: "connack",
@@ -347,7 +347,7 @@ export class Connection implements Sender {
     this.#state = "ended";
     this.#closingError = error;
     this.#dropUnread();
-    this.#host.hold(this.#user, -this.#heldBytes);
+    this.#host.hold(this.#user, -this.#bufferedBytes);
     this.#client?.abandon();
     if (!this.#hasHungUp) this.link.end();
     this.#host.ended(this, error);

@@ -33,7 +33,7 @@ export class Frames {
   #skipBytes = 0;
 
   /** The memory that unread bytes keep alive. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     return this.#head.length + this.#buffer.length;
   }
 

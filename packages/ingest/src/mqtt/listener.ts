@@ -21,7 +21,7 @@ import { Payloads } from "./payloads.ts";
 import { type QueueParts, type Reports, WriteQueue } from "./write-queue.ts";
 
 /** The limit on the bytes that all connections have received but not handled. */
-const MAX_HELD_BYTES = 128 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 128 * 1024 * 1024;
 /** The memory for the latest retained message of each bridged topic. */
 const MAX_RETAINED_BYTES = 32 * 1024 * 1024;
 const MAX_CLIENT_ID_LENGTH = 1024;
@@ -43,7 +43,7 @@ export class MqttListener {
   readonly #queues = new Map<string, WriteQueue>();
   readonly #stopping = new AbortController();
   #queueParts: QueueParts | undefined;
-  readonly #heldBytes = new UserShares();
+  readonly #bufferedBytes = new UserShares();
   #check: Timer | undefined;
   #onEmpty: (() => void) | undefined;
 
@@ -59,8 +59,8 @@ export class MqttListener {
       clock: this.#host.clock,
       logIn: (connection, packet) => (refusal ? Promise.reject(refusal) : this.#logIn(connection, packet)),
       hold: (user, moreBytes) => {
-        this.#heldBytes.add(user, moreBytes);
-        return !this.#heldBytes.exceeds(user, 0, MAX_HELD_BYTES);
+        this.#bufferedBytes.add(user, moreBytes);
+        return !this.#bufferedBytes.exceeds(user, 0, MAX_BUFFERED_BYTES);
       },
       ended: (connection, error) => this.#ended(connection, error),
     };

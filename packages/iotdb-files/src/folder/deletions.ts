@@ -1,7 +1,7 @@
 import { asRingtideError, type Disk, PathPattern, RingtideError } from "@ringtide/common";
 import { Input, malformed } from "../encodings/input.ts";
 import { type DeviceId, readDeviceId } from "../file/footer.ts";
-import { type Device, measurementOf, nodesOf, ownNode } from "./names.ts";
+import { type Device, iotdbNodesOf, measurementOf, ownNode } from "./names.ts";
 
 /** The inclusive time range of a deletion. */
 export interface Deleted {
@@ -81,7 +81,7 @@ export class Deletions {
 
   #add(path: string, deletion: Deletion): void {
     const isWild = (node: string) => node.includes("*") && !/^["`]/.test(node);
-    const foreign = nodesOf(path);
+    const foreign = iotdbNodesOf(path);
     const own = foreign.map((node) => (isWild(node) ? node : ownNode(node))).join(".");
     if (!foreign.some(isWild)) {
       const known = this.#ofPath.get(own) ?? [];

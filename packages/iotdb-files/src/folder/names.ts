@@ -13,7 +13,7 @@ export function ownNode(node: string): string {
 }
 
 /** Splits an IoTDB path or pattern into nodes, keeping their spelling. */
-export function nodesOf(path: string): readonly string[] {
+export function iotdbNodesOf(path: string): readonly string[] {
   return path.match(NODES) ?? [];
 }
 
@@ -36,9 +36,9 @@ export function measurementOf({ nodes }: Device, name: string): string {
  */
 export function deviceOf(id: DeviceId, tags: readonly string[] | undefined, database: string): Device {
   const [first = null, ...values] = id;
-  const top = database.startsWith("root.") ? nodesOf(database).map(ownNode) : ["root", nodeFor(database)];
+  const top = database.startsWith("root.") ? iotdbNodesOf(database).map(ownNode) : ["root", nodeFor(database)];
   if (tags === undefined || isTreePath(id)) {
-    const nodes = id.flatMap((part) => nodesOf(part ?? "").map(ownNode));
+    const nodes = id.flatMap((part) => iotdbNodesOf(part ?? "").map(ownNode));
     return { id, nodes, path: (nodes[0] === "root" ? nodes : [...top, ...nodes]).join(".") };
   }
   const pairs = values.flatMap((value, i) => (value === null ? [] : [`${tags[i] ?? `tag${i + 1}`}:${value}`]));

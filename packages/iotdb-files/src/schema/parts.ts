@@ -1,5 +1,5 @@
 import { type Input, malformed } from "../encodings/input.ts";
-import { nodesOf, ownNode } from "../folder/names.ts";
+import { iotdbNodesOf, ownNode } from "../folder/names.ts";
 
 /** IoTDB's codes for the `mlog.bin` record types that this package uses. */
 export const Kind = {
@@ -31,7 +31,7 @@ export class NotedSeries extends Map<string, Noted> {
 }
 
 export function ownPathOf(path: string): string {
-  return nodesOf(path).map(ownNode).join(".");
+  return iotdbNodesOf(path).map(ownNode).join(".");
 }
 
 /** In schema files, a string's length prefix has 32 bits. */

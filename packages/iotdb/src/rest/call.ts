@@ -6,7 +6,7 @@ import { ClientNames } from "../client-names.ts";
 import { Cursor } from "../cursor.ts";
 import { untilAnswered } from "../retries.ts";
 import { Fields } from "./fields.ts";
-import { HeldResult, readTable, type Style, type Table } from "./results.ts";
+import { BufferedResult, readTable, type Style, type Table } from "./results.ts";
 
 export const DIALECT = "iotdb-1";
 
@@ -96,7 +96,7 @@ export class Call {
     const result = await this.perform(statement, sql);
     assert(result.kind === "rows", `${statement.kind} answers with rows`);
     const cursor = new Cursor(result.rows, new ClientNames(statement, result.rows, this.session.dialect.syntax, sql));
-    const held = new HeldResult(this.#memory, this.caller.principal.name);
+    const held = new BufferedResult(this.#memory, this.caller.principal.name);
     try {
       const table = await readTable(cursor, width ?? cursor.result.columns.length, style, held, this.host.clock);
       return held.response(format(table, cursor.result), this.request.signal);

@@ -14,7 +14,7 @@ const SEND_BYTES = 64 * 1024;
 const VALUES_PER_STEP = 8192;
 
 /** One result among those that a node is building or sending. */
-export class HeldResult {
+export class BufferedResult {
   readonly #all: UserShares;
   readonly #user: string;
   #bytes = 0;
@@ -103,7 +103,7 @@ export function grafanaCells(column: Column): readonly string[] {
 }
 
 /** Reads the first `width` columns of a result to its end. Throws QUERY_TOO_LARGE rather than return a part of it. */
-export async function readTable(cursor: Cursor, width: number, style: Style, held: HeldResult, clock: Clock) {
+export async function readTable(cursor: Cursor, width: number, style: Style, held: BufferedResult, clock: Clock) {
   const pacer = new Pacer(clock);
   const table = { rows: 0, times: [] as string[], columns: Array.from({ length: width }, (): string[] => []) };
   const add = (parts: string[] | undefined, cells: readonly (string | bigint)[]) => {

@@ -1,4 +1,4 @@
-import { PathPattern } from "@ringtide/common";
+import { PathPattern, parentOf } from "@ringtide/common";
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
@@ -90,10 +90,6 @@ function ownSeriesOf({ nodes }: PathPattern): PathPattern | undefined {
   if (nodes.length < 4 || nodes.indexOf("**") !== nodes.length - 2) return undefined;
   const { text, isExact } = new PathPattern(nodes.toSpliced(-2, 1).join("."));
   return new PathPattern(isExact ? text : `${text}!`);
-}
-
-function parentOf(nodes: readonly string[]): string {
-  return nodes.slice(0, -1).join(".");
 }
 
 /**

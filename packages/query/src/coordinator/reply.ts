@@ -106,8 +106,8 @@ export class QueryRun {
     this.rules = options.rules ?? OWN_RULES;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
     // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
-    const heldBytes = (): number => this.budget.usedBytes;
-    if (options.progress !== undefined) options.progress.heldBytes = heldBytes;
+    const bufferedBytes = (): number => this.budget.usedBytes;
+    if (options.progress !== undefined) options.progress.bufferedBytes = bufferedBytes;
     this.signal = this.#over.signal;
     this.#leaveCaller = abortWith(this.#over, options.signal);
     this.pacer = new QueryPacer(options.deadline.clock, options.signal);

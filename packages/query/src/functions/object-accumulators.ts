@@ -40,7 +40,7 @@ export class ObjectAccumulator implements Accumulator {
   readonly #create: (hold: Hold) => CellObject;
   readonly #hold: Hold;
   readonly #objects: (CellObject | undefined)[] = [];
-  readonly #heldBytes: number[] = [];
+  readonly #bufferedBytes: number[] = [];
 
   constructor(create: (hold: Hold) => CellObject, hold: Hold) {
     this.#create = create;
@@ -50,7 +50,7 @@ export class ObjectAccumulator implements Accumulator {
   resize(cells: number): void {
     while (this.#objects.length < cells) {
       this.#objects.push(undefined);
-      this.#heldBytes.push(0);
+      this.#bufferedBytes.push(0);
     }
   }
 
@@ -58,7 +58,7 @@ export class ObjectAccumulator implements Accumulator {
     const known = this.#objects[cell];
     if (known !== undefined) return known;
     const hold: Hold = (bytes, advice) => {
-      (this.#heldBytes[cell] as number) += bytes;
+      (this.#bufferedBytes[cell] as number) += bytes;
       this.#hold(bytes, advice);
     };
     hold(OBJECT_BYTES);
@@ -84,8 +84,8 @@ export class ObjectAccumulator implements Accumulator {
   release(cells: Uint32Array): void {
     let bytes = 0;
     for (const cell of cells) {
-      bytes += this.#heldBytes[cell] as number;
-      this.#heldBytes[cell] = 0;
+      bytes += this.#bufferedBytes[cell] as number;
+      this.#bufferedBytes[cell] = 0;
       this.#objects[cell] = undefined;
     }
     this.#hold(-bytes);
@@ -101,16 +101,16 @@ export class ObjectAccumulator implements Accumulator {
   }
 
   #mergedValue(cell: number, others: readonly ObjectAccumulator[]): Value | undefined {
-    let heldBytes = 0;
+    let bufferedBytes = 0;
     const merged = this.#create((bytes, advice) => {
-      heldBytes += bytes;
+      bufferedBytes += bytes;
       this.#hold(bytes, advice);
     });
     for (const series of [this, ...others]) {
       const object = series.#objects[cell];
       if (object !== undefined) merged.merge(object);
     }
-    this.#hold(-heldBytes);
+    this.#hold(-bufferedBytes);
     return merged.value();
   }
 }

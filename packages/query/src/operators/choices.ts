@@ -22,7 +22,7 @@ import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
 import type { Alongside, NeighbourMaker } from "../functions/neighbours/neighbours.ts";
-import { AVERAGE_FEWER, DescendingNeighbours, heldBytesOf } from "../functions/neighbours/neighbours.ts";
+import { AVERAGE_FEWER, bufferedBytesOf, DescendingNeighbours } from "../functions/neighbours/neighbours.ts";
 import { type Points, pointsIn, rowsOfPoints, timeColumn } from "../functions/points.ts";
 import type { ComputeStep } from "../model.ts";
 import {
@@ -124,7 +124,7 @@ async function* addNeighbours(
   options: ChoiceOptions,
 ): AsyncGenerator<ColumnBatch> {
   const { budget, pacer } = options;
-  const stateBytes = heldBytesOf(calls);
+  const stateBytes = bufferedBytesOf(calls);
   budget.reserve(stateBytes, AVERAGE_FEWER);
   const runs = calls.map(({ input }) => input.begin());
   const functions = calls.map((call) => new NeighbourCall(call, options));

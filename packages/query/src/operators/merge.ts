@@ -175,7 +175,7 @@ class Cursor {
   readonly #sign: number;
   readonly #budget: MemoryBudget;
   #done = false;
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   batch: ColumnBatch | undefined;
   base = 0n;
   #offsets: Float64Array = new Float64Array(0);
@@ -207,8 +207,8 @@ class Cursor {
   }
 
   #hold(batch: ColumnBatch, times: TimeVector): void {
-    this.#heldBytes = batchBytes(batch);
-    this.#budget.reserve(this.#heldBytes);
+    this.#bufferedBytes = batchBytes(batch);
+    this.#budget.reserve(this.#bufferedBytes);
     this.batch = batch;
     this.base = times.base;
     this.#offsets = times.offsets;
@@ -245,7 +245,7 @@ class Cursor {
     this.#at = end;
     if (end < batch.rows) return;
     this.batch = undefined;
-    this.#budget.release(this.#heldBytes);
+    this.#budget.release(this.#bufferedBytes);
   }
 }
 

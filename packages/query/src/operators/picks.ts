@@ -72,7 +72,7 @@ interface Picker {
 /** Holds a picker for each cell with rows. */
 class Pickers implements CellStore {
   readonly cellBytes = 256;
-  readonly #cells = new Map<number, { readonly picker: Picker; heldBytes: number }>();
+  readonly #cells = new Map<number, { readonly picker: Picker; bufferedBytes: number }>();
   readonly #budget: MemoryBudget;
   readonly #create: (hold: Hold) => Picker;
 
@@ -95,10 +95,10 @@ class Pickers implements CellStore {
     const known = this.#cells.get(cell);
     if (known !== undefined) return known.picker;
     const hold: Hold = (bytes, advice) => {
-      entry.heldBytes += bytes;
+      entry.bufferedBytes += bytes;
       this.#budget.reserve(bytes, advice);
     };
-    const entry = { picker: this.#create(hold), heldBytes: 0 };
+    const entry = { picker: this.#create(hold), bufferedBytes: 0 };
     this.#cells.set(cell, entry);
     return entry.picker;
   }
@@ -109,7 +109,7 @@ class Pickers implements CellStore {
 
   release(cells: Uint32Array): void {
     for (const cell of cells) {
-      this.#budget.release(this.#cells.get(cell)?.heldBytes ?? 0);
+      this.#budget.release(this.#cells.get(cell)?.bufferedBytes ?? 0);
       this.#cells.delete(cell);
     }
   }

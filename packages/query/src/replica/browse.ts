@@ -1,10 +1,9 @@
-import { isNode, isPrefixPath, PathPattern } from "@ringtide/common";
+import { isNode, isPrefixPath, nodesOf, PathPattern } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
-import { nodesOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { foundDevices, foundRuns, foundSeries } from "./search.ts";
 import type { Run } from "./series-runs.ts";
@@ -12,7 +11,7 @@ import type { Run } from "./series-runs.ts";
 const ROWS_PER_BATCH = 4096;
 const NAME_BYTES = 64;
 /** COUNT by level sends its complete nodes when it holds this many. */
-const HELD_NODES = 1024;
+const BUFFERED_NODES = 1024;
 
 type Field<Item> = (item: Item) => string | undefined;
 
@@ -159,7 +158,7 @@ async function* countsByNode(
       budget.release(NAME_BYTES + 2 * name.length);
     }
   }
-  let fullSize = HELD_NODES;
+  let fullSize = BUFFERED_NODES;
   for await (const chunk of chunks)
     for (const [name, count] of countedNodes(chunk, nodeOf)) {
       // A node can sort before those already sent only if it was deleted after its series were collected.
@@ -169,7 +168,7 @@ async function* countsByNode(
       held.set(name, (known ?? 0) + count);
       if (held.size < fullSize) continue;
       yield* takeBefore(firstOpenNode(context, name));
-      fullSize = Math.max(HELD_NODES, 2 * held.size);
+      fullSize = Math.max(BUFFERED_NODES, 2 * held.size);
       await context.pacer.pace();
     }
   yield* takeBefore(undefined);

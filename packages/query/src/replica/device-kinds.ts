@@ -1,4 +1,4 @@
-import { splitSeries } from "@ringtide/common";
+import { nodesOf, splitSeries } from "@ringtide/common";
 import type { ScannedSeries, Series } from "@ringtide/engine";
 import { DataType, seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
@@ -6,7 +6,7 @@ import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-schema.ts";
-import { nodesOf, type SeriesPattern } from "./device-paths.ts";
+import type { SeriesPattern } from "./device-paths.ts";
 import { isForWildcards, neededMeasurements, type ReplicaContext, resolvedAs } from "./resolve.ts";
 import { storedTagOf, tagGroupOf } from "./series-tags.ts";
 

@@ -36,29 +36,6 @@ export class SeriesPattern {
   }
 }
 
-/** Like `splitPath`, but faster, for a path that is known to be valid. */
-export function nodesOf(device: string): string[] {
-  if (!device.includes('"')) return device.split(".");
-  const nodes: string[] = [];
-  for (let start = 0, end = 0; start < device.length; start = end + 1) {
-    end = endOfNode(device, start);
-    nodes.push(device.slice(start, end));
-  }
-  return nodes;
-}
-
-/** Returns the position after the node that begins at `start` in a valid path. */
-export function endOfNode(path: string, start: number): number {
-  const end = path.charCodeAt(start) === QUOTE ? endOfQuotes(path, start) : path.indexOf(".", start);
-  return end < 0 ? path.length : end;
-}
-
-function endOfQuotes(path: string, start: number): number {
-  let quote = path.indexOf('"', start + 1);
-  while (quote >= 0 && path.charCodeAt(quote + 1) === QUOTE) quote = path.indexOf('"', quote + 2);
-  return quote < 0 ? quote : quote + 1;
-}
-
 const NONE: readonly SeriesPattern[] = [];
 export const DOT = 46;
 export const QUOTE = 34;

@@ -204,8 +204,8 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         series += (kinds[to] as DeviceKind).selected;
       const list = partOfList({ paths, kinds }, from, to);
       const points = await pointsOf(context, list);
-      const heldBytes = points.sizeBytes;
-      budget.reserve(heldBytes);
+      const bufferedBytes = points.sizeBytes;
+      budget.reserve(bufferedBytes);
       for (let at = 0; at < list.paths.length; at++) {
         const [device, kind] = [list.paths[at] as string, list.kinds[at] as DeviceKind];
         const next = paths[from + at + 1];
@@ -220,7 +220,7 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         yield* rows.take();
         await pacer.pace();
       }
-      budget.release(heldBytes);
+      budget.release(bufferedBytes);
     }
   }
   yield* rows.finish();

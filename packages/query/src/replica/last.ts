@@ -26,7 +26,7 @@ const ROWS_PER_BATCH = 1024;
 /** Rows with long texts are sent earlier, when their `sizeBytes` reach this. */
 const BATCH_BYTES = 4 * 1024 * 1024;
 /** One request keeps this many UTF-16 code units of texts. Further devices are read again when their rows are due. */
-const MAX_HELD_UNITS = 4 * 1024 * 1024;
+const MAX_BUFFERED_UNITS = 4 * 1024 * 1024;
 /** The series are listed only if the query's memory has this much for each. */
 const LISTED_SERIES_BYTES = 1024;
 /** After this time, rows are sent as they are found, because the coordinator gives up on a silent replica. */
@@ -157,7 +157,7 @@ async function lastPoints(
   let isFull = false;
   const seriesOf = (device: number) => stored[device] as readonly ScannedSeries[];
   const point: LastVisitor["point"] = (device, at, time, value) => {
-    const fits = typeof value !== "string" || units + value.length <= MAX_HELD_UNITS;
+    const fits = typeof value !== "string" || units + value.length <= MAX_BUFFERED_UNITS;
     isFull ||= !fits;
     if (!fits || !passes(time, range, filter)) {
       alone.add(devices[device] as string);

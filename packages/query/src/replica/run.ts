@@ -39,7 +39,7 @@ const TASK_VALUES = 2 ** 20;
 /** A larger fragment takes milliseconds to decode, and a local coordinator may have just encoded it, so yield first. */
 const LONG_FRAGMENT_BYTES = 65_536;
 /** The callbacks of a fragment that has ended. */
-const ENDED = { giveUp: (): void => undefined, heldBytes: (): number => 0 };
+const ENDED = { giveUp: (): void => undefined, bufferedBytes: (): number => 0 };
 
 /**
  * Runs a fragment against a replica's storage, yielding to the event loop during long work. The first messages of a
@@ -52,7 +52,7 @@ export async function* runFragment(
   reader: EngineReader,
   signal: AbortSignal,
   { clock, memory, threads: pool }: FragmentHost,
-  progress?: { heldBytes: () => number },
+  progress?: { bufferedBytes: () => number },
 ): AsyncGenerator<ReadMessage> {
   const pacer = new QueryPacer(clock, signal);
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
@@ -61,8 +61,8 @@ export async function* runFragment(
   memory.requireRoom(user, clock.monotonicMs());
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory, user);
   // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
-  const heldBytes = (): number => budget.heldBytes;
-  if (progress !== undefined) progress.heldBytes = heldBytes;
+  const bufferedBytes = (): number => budget.bufferedBytes;
+  if (progress !== undefined) progress.bufferedBytes = bufferedBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = fragmentReader(reader, decoded, blocks);
   const { selections, derived } = memory;
@@ -98,7 +98,7 @@ export async function* runFragment(
     // The discarded hash tables of a long-lived Set refer to its former members until the next full garbage collection.
     // Through these two functions, they would keep all data of the fragment alive.
     rest.giveUp = ENDED.giveUp;
-    if (progress !== undefined) progress.heldBytes = ENDED.heldBytes;
+    if (progress !== undefined) progress.bufferedBytes = ENDED.bufferedBytes;
     release();
     budget.release(budget.usedBytes);
   }

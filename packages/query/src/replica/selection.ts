@@ -308,7 +308,7 @@ export interface LastSeries {
   /** True if an alias matched. Such results are not cached, because the reader learns aliases during resolution. */
   readonly hasAliases: boolean;
   /** The memory charged to the query, and its peak before matches of several patterns were deduplicated. */
-  readonly heldBytes: number;
+  readonly bufferedBytes: number;
   readonly peakBytes: number;
   /** The series that had rows in the latest response, and their names. */
   readonly shown?: { readonly series: readonly ResolvedSeries[]; readonly names: LastNames };

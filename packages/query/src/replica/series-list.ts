@@ -118,7 +118,7 @@ export function cachedLastSeries(context: ReplicaContext): LastSeries | undefine
   const kept = cachedSelection(context, selectionKey(context))?.last;
   if (kept?.version !== reader.schema.version) return undefined;
   budget.reserve(kept.peakBytes);
-  budget.release(kept.peakBytes - kept.heldBytes);
+  budget.release(kept.peakBytes - kept.bufferedBytes);
   return kept;
 }
 
@@ -137,7 +137,7 @@ async function listLastSeries(context: ReplicaContext): Promise<Omit<LastSeries,
   const all = await seriesToRead(context);
   const devices: DeviceSeries[] = [];
   const firsts = new Map<string, ResolvedSeries>();
-  let heldBytes = 0;
+  let bufferedBytes = 0;
   let peakBytes = 0;
   let hasAliases = false;
   for (const { device, series } of runsOfDevices(all)) {
@@ -146,12 +146,12 @@ async function listLastSeries(context: ReplicaContext): Promise<Omit<LastSeries,
       if (context.pacer.isDue) await context.pacer.pace();
       const kind = one.patterns.join();
       if (!firsts.has(kind)) firsts.set(kind, one);
-      heldBytes += seriesBytes(one);
+      bufferedBytes += seriesBytes(one);
       peakBytes += seriesBytes(one) * one.patterns.length;
       hasAliases ||= one.storedPath !== undefined;
     }
   }
-  return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, heldBytes, peakBytes };
+  return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, bufferedBytes, peakBytes };
 }
 
 export function cacheLastSeries(context: ReplicaContext, last: LastSeries): void {

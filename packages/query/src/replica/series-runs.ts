@@ -1,9 +1,9 @@
 /* Walks the schema for SHOW and COUNT. It decides per device where it can, which is much cheaper than per series. */
 
-import { PathPattern } from "@ringtide/common";
+import { endOfNode, nodesOf, PathPattern, parentOf } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
-import { endOfNode, nodesOf, SeriesPattern } from "./device-paths.ts";
+import { SeriesPattern } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 
 /** Series of one device. */
@@ -77,7 +77,7 @@ function reachesLevel(device: string, level: number): boolean {
 function* candidatesOf({ reader }: ReplicaContext, pattern: PathPattern, walk: Walk): Generator<string> {
   const { nodes, exactPrefix, isExact, hasFixedDepth } = pattern;
   const isOneLevel = hasFixedDepth && exactPrefix.length >= nodes.length - 1 && nodes.at(-1) !== "**";
-  if ((isExact || isOneLevel) && nodes.length > 1) yield nodes.slice(0, -1).join(".");
+  if ((isExact || isOneLevel) && nodes.length > 1) yield parentOf(nodes);
   if (isOneLevel) return;
   const below = new PathPattern(pattern.prefixPath);
   yield* reader.schema.matchDevices(below, walk.skipsDevices === true ? walk.level : undefined);

@@ -1,11 +1,11 @@
-import { nameOfNode, tagOfNode } from "@ringtide/common";
+import { endOfNode, nameOfNode, nodesOf, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
 import { type Column, DataType, presenceBytes, setBit } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import type { DeviceTags } from "../tag-column.ts";
-import { DOT, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
+import { DOT, QUOTE } from "./device-paths.ts";
 
 /*
  * The tags of a series are those that it stores, and the nodes `key:value` of its device's path. A stored tag hides one

@@ -1,6 +1,15 @@
 /* Lists measurements, tags and fields: the summaries of InfluxQL, SHOW MEASUREMENT COLUMNS, and SHOW TAG. */
 
-import { findPrefix, listedName, PathPattern, policyOfPath, tagOfNode } from "@ringtide/common";
+import {
+  endOfNode,
+  findPrefix,
+  listedName,
+  nodesOf,
+  PathPattern,
+  parentOf,
+  policyOfPath,
+  tagOfNode,
+} from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
@@ -11,7 +20,7 @@ import { mergeSorted } from "../operators/merge.ts";
 import { type ColumnEntry, keyOfParts, keyOfText, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
+import { DevicePaths, QUOTE } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type Derived, type DeviceSource, derivedFrom } from "./schema-cache.ts";
 import { activeSeriesByDevice } from "./search.ts";
@@ -481,7 +490,7 @@ async function indexedTags(context: ReplicaContext, key: string | undefined): Pr
   const { exactPrefix } = new PathPattern(fragment.patterns[0] ?? "root");
   const path = exactPrefix.join(".");
   const [below, ...others] = fragment.patterns.filter((pattern) => pattern !== path);
-  const isSeries = reader.schema.find(exactPrefix.slice(0, -1).join("."), exactPrefix.at(-1) ?? "") !== undefined;
+  const isSeries = reader.schema.find(parentOf(exactPrefix), exactPrefix.at(-1) ?? "") !== undefined;
   if (below !== `${path}.**` || others.length > 0 || isSeries) return undefined;
   if (key !== undefined) return await indexedValues(context, path, key);
   if (fragment.pathTags?.condition !== undefined) return undefined;

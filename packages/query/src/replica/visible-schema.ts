@@ -1,4 +1,4 @@
-import { findPrefix, isPrefixPath, PathPattern, splitPath } from "@ringtide/common";
+import { findPrefix, isPrefixPath, PathPattern, parentOf, splitPath } from "@ringtide/common";
 import type { DeviceFacts, SchemaView, Series, TagFilter } from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
 
@@ -98,7 +98,7 @@ export class VisibleSchema implements SchemaView {
       return;
     }
     const tops = this.#topsBelow(above);
-    const places = new Set([...tops, ...tops.map(parentOf)].map((path) => `${path}.`));
+    const places = new Set([...tops, ...tops.map((top) => parentOf(splitPath(top)))].map((path) => `${path}.`));
     for (const place of Array.from(places).sort(comparePaths)) {
       const path = place.slice(0, -1);
       // A device above the visible paths is visible if one of its series is.
@@ -111,8 +111,4 @@ export class VisibleSchema implements SchemaView {
   #topsBelow(path: string): readonly string[] {
     return this.#tops.filter((top) => isPrefixPath(path, top));
   }
-}
-
-function parentOf(path: string): string {
-  return splitPath(path).slice(0, -1).join(".");
 }

@@ -118,7 +118,7 @@ export class RunningQueries {
     const nowMs = this.#options.clock.monotonicMs();
     const all = Array.from(this.#queries.values(), (query) => ({
       query,
-      bytes: heldBytesOf(query),
+      bytes: bufferedBytesOf(query),
       workedMs: query.parts.values().reduce((sum, { workedMs }) => sum + workedMs(), 0),
     }));
     // A query that has run may hold memory on other nodes, unlike one that has only waited.
@@ -168,7 +168,7 @@ export class RunningQueries {
   show({ hasMemory = false } = {}): ResultSet {
     const queries = Array.from(this.#queries.values());
     const base = eraOf(queries[0]?.since ?? 0n);
-    const bytes = queries.map((query) => BigInt(heldBytesOf(query)));
+    const bytes = queries.map((query) => BigInt(bufferedBytesOf(query)));
     return showRows(
       { base, offsets: Float64Array.from(queries, ({ since }) => Number(since - base)) },
       ["queryId", DataType.INT64, queries.map(({ id }) => BigInt(id))],
@@ -182,8 +182,8 @@ function end({ id, abort }: RunningQuery): void {
   abort.abort(new RingtideError("QUERY_CANCELLED", `query ${id} was ended by KILL QUERY`));
 }
 
-function heldBytesOf({ parts }: RunningQuery): number {
-  return Math.ceil(parts.values().reduce((sum, { heldBytes }) => sum + heldBytes(), 0));
+function bufferedBytesOf({ parts }: RunningQuery): number {
+  return Math.ceil(parts.values().reduce((sum, { bufferedBytes }) => sum + bufferedBytes(), 0));
 }
 
 function progressOf({ progress }: RunningQuery): string {

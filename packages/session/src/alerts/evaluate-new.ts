@@ -1,5 +1,5 @@
 /* Checks a rule against the schema and the data before CREATE ALERT stores it. */
-import { asRingtideError, hasCode, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
+import { asRingtideError, hasCode, parentOf, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
 import {
   closestName,
   findMeasurements,
@@ -100,7 +100,9 @@ async function checkMeasurements({ statement, measurements }: Rule, query: Worki
   const paths = statement.paths.map(({ text }) => text);
   const open = paths.filter((path) => /\.\*\*?$/.test(path));
   const named = paths.filter((path) => !open.includes(path));
-  const parents = open.map(parentOf).filter((parent) => parent !== "root" && !paths.includes(parent));
+  const parents = open
+    .map((path) => parentOf(nodesOfTarget(path)))
+    .filter((parent) => parent !== "root" && !paths.includes(parent));
   const subtrees = paths.filter((path) => !path.endsWith(".**")).map((path) => `${path}.**`);
   const warnings: string[] = [];
   for (const name of measurements) {
@@ -116,7 +118,7 @@ async function checkMeasurements({ statement, measurements }: Rule, query: Worki
     if (known.size === 0 && named.length > 0 && (await find(named)).size > 0)
       throw new RingtideError(
         "SQL_SEMANTIC",
-        `ON takes devices, not series: write ON ${[...new Set(named.map(parentOf))].join(", ")}, and name the measurement in WHEN`,
+        `ON takes devices, not series: write ON ${[...new Set(named.map((path) => parentOf(nodesOfTarget(path))))].join(", ")}, and name the measurement in WHEN`,
       );
     const meant = closestName(name, new Set(known.keys()));
     let advice = meant === undefined ? "" : `: did you mean ${meant}?`;
@@ -124,8 +126,4 @@ async function checkMeasurements({ statement, measurements }: Rule, query: Worki
     warnings.push(`no device of ${paths.join(", ")} has ${series}${advice}`);
   }
   return warnings;
-}
-
-function parentOf(path: string): string {
-  return nodesOfTarget(path).slice(0, -1).join(".");
 }

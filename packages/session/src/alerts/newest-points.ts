@@ -1,4 +1,6 @@
 /* Reads the newest timestamps of a rule's series. SELECT LAST costs the same however long their history is. */
+
+import { parentOf } from "@ringtide/common";
 import { OWN_RULES } from "@ringtide/query";
 import { callOf, type Expression, nodesOfTarget, type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Column, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
@@ -61,5 +63,5 @@ function boundOf(comparison: ">" | "<=", value: bigint | undefined): Expression[
 
 function deviceOf(series: string): string {
   // Only a quoted name can contain a dot.
-  return series.endsWith('"') ? nodesOfTarget(series).slice(0, -1).join(".") : series.slice(0, series.lastIndexOf("."));
+  return series.endsWith('"') ? parentOf(nodesOfTarget(series)) : series.slice(0, series.lastIndexOf("."));
 }

@@ -3,6 +3,7 @@ import {
   FOREVER_MS,
   isWildcard,
   nearestTtl,
+  parentOf,
   splitSeries,
   type Ttl,
   ticksOf,
@@ -35,7 +36,7 @@ export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Clus
     const ttl = isNew ? { path: group, ttlMs: expiry.defaultTtlMs ?? FOREVER_MS } : nearest;
     found.set(ttl.path, ttl);
   };
-  for (const device of new Map(patterns.map((nodes) => [nodes.slice(0, -1).join("."), nodes.slice(0, -1)])).values()) {
+  for (const device of new Map(patterns.map((nodes) => [parentOf(nodes), nodes.slice(0, -1)])).values()) {
     const wildcard = device.findIndex(isWildcard);
     if (wildcard < 0) {
       add(device);

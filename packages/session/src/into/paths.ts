@@ -1,4 +1,4 @@
-import { isWildcard, tagOfNode, withoutNeedlessQuotes } from "@ringtide/common";
+import { isWildcard, parentOf, tagOfNode, withoutNeedlessQuotes } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import {
   filledNode,
@@ -70,9 +70,7 @@ function spellingsOf(path: string): readonly string[] {
   if (withoutNeedlessQuotes(path) === path) return [path];
   const nodes = nodesOfTarget(path);
   const both = (text: string): readonly string[] => [...new Set([text, withoutNeedlessQuotes(text)])];
-  return both(nodes.slice(0, -1).join(".")).flatMap((device) =>
-    both(nodes.at(-1) ?? "").map((name) => `${device}.${name}`),
-  );
+  return both(parentOf(nodes)).flatMap((device) => both(nodes.at(-1) ?? "").map((name) => `${device}.${name}`));
 }
 
 function keyedWritesOf(statement: SelectIntoStatement, reads: readonly Pattern[]): readonly Pattern[] {

@@ -3,7 +3,7 @@
  * would make them fail, or move the other sources to the wrong targets.
  */
 
-import { isWildcard, listed, type Pacer, PathPattern, splitPath, splitSeries } from "@ringtide/common";
+import { isWildcard, listed, type Pacer, PathPattern, parentOf, splitPath, splitSeries } from "@ringtide/common";
 import { plainNote, type QueryResult, withShortPaths } from "@ringtide/query";
 import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
@@ -66,7 +66,7 @@ function hasTargetPerSource({ select, into }: SelectIntoStatement): boolean {
 function quotedMatchTest(reads: readonly Pattern[]): (path: string) => boolean {
   const bothRules = (text: string) => ({ current: new PathPattern(text), earlier: new PathPattern(text, false) });
   const ofSeries = reads.map((nodes) => bothRules(`${nodes.join(".")}!`));
-  const ofDevices = reads.map((nodes) => bothRules(nodes.slice(0, -1).join(".")));
+  const ofDevices = reads.map((nodes) => bothRules(parentOf(nodes)));
   return (path) => {
     const nodes = splitPath(path);
     // A series that was selected by its alias matches only with its device.

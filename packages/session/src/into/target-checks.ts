@@ -1,5 +1,5 @@
 import { type ClusterApi, widenTargets } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, MAX_PATH_LENGTH, pathTooLongError, RingtideError } from "@ringtide/common";
+import { type BrokenRule, hasCode, MAX_PATH_LENGTH, parentOf, pathTooLongError, RingtideError } from "@ringtide/common";
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import {
@@ -200,7 +200,7 @@ export class TargetChecks {
     if (this.#searches === MAX_SEARCHES) return;
     const names = new Set(targets.map(({ measurement }) => measurement)).difference(this.#variants);
     if (names.size === 0) return;
-    const devices = new Set(pathsOf(statement, session.dialect).writes.map((nodes) => nodes.slice(0, -1).join(".")));
+    const devices = new Set(pathsOf(statement, session.dialect).writes.map((nodes) => parentOf(nodes)));
     if (devices.size === 0 || devices.size * names.size > MAX_SEARCH_PATTERNS) return;
     this.#searches++;
     const patterns = Array.from(devices).flatMap((device) => Array.from(names, (name) => `${device}.${name}`));

@@ -5,6 +5,7 @@ import {
   isPrefixPath,
   PathPattern,
   type Precision,
+  parentOf,
   RingtideError,
   splitPath,
 } from "@ringtide/common";
@@ -47,7 +48,7 @@ export async function withReach(
   const { cluster, guard, session } = context;
   const { name } = session.principal;
   const patterns = statement.paths.map(({ text }) => new PathPattern(text));
-  const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: nodes.slice(0, -1).join(".") } : []));
+  const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: parentOf(nodes) } : []));
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
   const notes = [...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {

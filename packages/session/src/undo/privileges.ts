@@ -1,5 +1,5 @@
 import type { DeletionTarget } from "@ringtide/cluster";
-import { PathPattern } from "@ringtide/common";
+import { PathPattern, parentOf } from "@ringtide/common";
 import { type Need, on } from "../access/needs.ts";
 
 /** Undoing needs the privileges of the deletion itself and those of writing the restored points. */
@@ -20,5 +20,5 @@ export function needsToUndo(target: DeletionTarget, into: string | undefined): r
 /** The last node of a path may have been the alias of any series of its device. */
 function reachOfAlias(path: string): string {
   const { isExact, nodes } = new PathPattern(path);
-  return isExact && nodes.length > 2 ? nodes.slice(0, -1).join(".") : path;
+  return isExact && nodes.length > 2 ? parentOf(nodes) : path;
 }

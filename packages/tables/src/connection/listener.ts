@@ -82,7 +82,8 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
   const user = startup.parameters.get("user") ?? "";
   const database = startup.parameters.get("database") || DATABASE;
   if (database !== DATABASE) fail(SqlState.unknownDatabase, `database "${database}" does not exist: use "${DATABASE}"`);
-  const totalBytes = (): number => shared.connections.values().reduce((sum, each) => sum + each.session.heldBytes, 0);
+  const totalBytes = (): number =>
+    shared.connections.values().reduce((sum, each) => sum + each.session.bufferedBytes, 0);
   const session = new Session(initialValues(startup.parameters), totalBytes);
   const login = await throttled(shared, `${address} ${user}`, () => {
     channel.signal.throwIfAborted();

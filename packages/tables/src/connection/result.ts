@@ -28,7 +28,7 @@ export class Result {
   readonly #events = new EventEmitter();
   /** DataRow messages, and notices. */
   readonly #parts: (Buffer | string)[] = [];
-  #bufferedBytes = 0;
+  #unsentBytes = 0;
   /** The rows of the current part that are sent. They stay in memory until the socket has taken the whole part. */
   #sentBytes = 0;
   #columns: readonly ResultColumn[] | undefined;
@@ -42,8 +42,8 @@ export class Result {
     filled.catch((error: unknown) => this.abort(error));
   }
 
-  get heldBytes(): number {
-    return this.#bufferedBytes + this.#sentBytes;
+  get bufferedBytes(): number {
+    return this.#unsentBytes + this.#sentBytes;
   }
 
   async columns(): Promise<readonly ResultColumn[]> {
@@ -65,7 +65,7 @@ export class Result {
         if (end < part.length) this.#parts.unshift(part.subarray(end));
         channel.send(encode(part.subarray(0, end)));
       }
-      this.#bufferedBytes -= end;
+      this.#unsentBytes -= end;
       this.#sentBytes += end;
       this.#events.emit("change");
       await channel.flushIfFull();
@@ -90,11 +90,11 @@ export class Result {
         const content = part.kind === "notice" ? part.text : part.bytes;
         if (content.length > MAX_PART_BYTES) throw new SqlError(SqlState.limitExceeded, "a result row exceeds 32 MiB");
         this.#parts.push(content);
-        this.#bufferedBytes += content.length;
+        this.#unsentBytes += content.length;
       }
       this.#events.emit("change");
       if (this.#columns === undefined) continue; // The client cannot read anything yet.
-      while (this.#bufferedBytes > READ_AHEAD_BYTES && !signal.aborted) await once(this.#events, "change");
+      while (this.#unsentBytes > READ_AHEAD_BYTES && !signal.aborted) await once(this.#events, "change");
       if (signal.aborted) break;
     }
     this.#isComplete = !signal.aborted;

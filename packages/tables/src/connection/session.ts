@@ -73,7 +73,7 @@ export class Session {
   #serial = 0;
   #expectsSnapshot = false;
 
-  /** `totalBytes` returns the sum of `heldBytes` over all connections. */
+  /** `totalBytes` returns the sum of `bufferedBytes` over all connections. */
   constructor(initial: SettingValues, totalBytes: () => number) {
     this.#totalBytes = totalBytes;
     this.settings = initial;
@@ -82,15 +82,15 @@ export class Session {
     this.end("commit");
   }
 
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     let sum = this.statements.usedBytes;
-    for (const { bytes, result } of this.#portals.values()) sum += bytes + (result?.heldBytes ?? 0);
+    for (const { bytes, result } of this.#portals.values()) sum += bytes + (result?.bufferedBytes ?? 0);
     return sum;
   }
 
   /** Throws unless the connection may hold this many more bytes. */
   requireMemory(bytes: number): void {
-    if (this.heldBytes + bytes <= GUARANTEED_BYTES || this.#totalBytes() + bytes <= MAX_TOTAL_BYTES) return;
+    if (this.bufferedBytes + bytes <= GUARANTEED_BYTES || this.#totalBytes() + bytes <= MAX_TOTAL_BYTES) return;
     fail(SqlState.outOfMemory, "the cursors and prepared statements of all connections exceed 256 MiB: close some");
   }
 

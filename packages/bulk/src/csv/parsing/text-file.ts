@@ -1,9 +1,9 @@
 import { isUtf8 } from "node:buffer";
 import { createReadStream, openSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { hasCode, RingtideError } from "@ringtide/common";
+import { hasCode, markedEncoding, RingtideError } from "@ringtide/common";
 import { diskError, retrySync } from "@ringtide/common/node";
-import { decodeLines, markedEncoding } from "../../text/decode.ts";
+import { decodeLines } from "../../text/decode.ts";
 
 const PIECE_BYTES = 64 * 1024;
 /** File types that are often mistaken for CSV, by their magic bytes. */

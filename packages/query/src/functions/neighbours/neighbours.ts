@@ -118,7 +118,7 @@ export function cumulativeSum(): Alongside {
 export const AVERAGE_FEWER = "average fewer points, or fewer series";
 
 /** The memory for the last values of the moving averages among these calls. */
-export function heldBytesOf(calls: readonly { readonly parameters: ReadonlyMap<string, string> }[]): number {
+export function bufferedBytesOf(calls: readonly { readonly parameters: ReadonlyMap<string, string> }[]): number {
   const points = calls.reduce((sum, { parameters }) => sum + Number(parameters.get("points") ?? 0), 0);
   return points * Float64Array.BYTES_PER_ELEMENT;
 }

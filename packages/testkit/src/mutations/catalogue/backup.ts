@@ -23,7 +23,7 @@ const ALL: readonly Mutation[] = [
     file: "packages/cluster/src/hard-links/backup-links.ts",
     pattern: "    return linked;\n",
     replacement:
-      "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.truncatePrefix.bind(raft);\n    raft.truncatePrefix = (first) => cut(this.#held.has(held) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
+      "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.truncatePrefix.bind(raft);\n    raft.truncatePrefix = (first) => cut(this.#pinned.has(pinned) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
     what: "a backup's hard links prevent log truncation",
   },
   {

@@ -91,7 +91,7 @@ export class SimDisk implements Disk {
       await this.unlink(temporary).catch(() => undefined);
       throw error;
     }
-    await this.syncDir(parentOf(path));
+    await this.syncDir(parentDirectory(path));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -157,7 +157,7 @@ export class SimDisk implements Disk {
 }
 
 /** The directory part of a path. */
-function parentOf(path: string): string {
+function parentDirectory(path: string): string {
   const slash = path.replace(/\/+$/, "").lastIndexOf("/");
   return slash <= 0 ? "/" : path.slice(0, slash);
 }

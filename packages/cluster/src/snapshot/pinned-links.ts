@@ -7,21 +7,21 @@ export interface LinkDirectory {
   touchedMs: number;
 }
 
-interface HeldLinksOptions<T> {
+interface PinnedLinksOptions<T> {
   readonly disk: Disk;
   readonly clock: Clock;
   /** Links expire when nobody has used them for this long. */
   readonly keepMs: number;
-  readonly onRemovalFailure: (held: T, error: unknown) => void;
+  readonly onRemovalFailure: (pinned: T, error: unknown) => void;
 }
 
-/** Tracks the directories of hard links that a node holds for readers, and removes them one at a time. */
-export class HeldLinks<T extends LinkDirectory> {
-  readonly #options: HeldLinksOptions<T>;
+/** Tracks the directories of hard links that a node keeps for readers, and removes them one at a time. */
+export class PinnedLinks<T extends LinkDirectory> {
+  readonly #options: PinnedLinksOptions<T>;
   readonly #byDirectory = new Map<string, T>();
   readonly #changes = new Exclusive();
 
-  constructor(options: HeldLinksOptions<T>) {
+  constructor(options: PinnedLinksOptions<T>) {
     this.#options = options;
   }
 
@@ -29,20 +29,20 @@ export class HeldLinks<T extends LinkDirectory> {
     return this.#byDirectory.get(directory);
   }
 
-  has(held: T): boolean {
-    return this.get(held.directory) === held;
+  has(pinned: T): boolean {
+    return this.get(pinned.directory) === pinned;
   }
 
   get all(): readonly T[] {
     return Array.from(this.#byDirectory.values());
   }
 
-  add(held: T): void {
-    this.#byDirectory.set(held.directory, held);
+  add(pinned: T): void {
+    this.#byDirectory.set(pinned.directory, pinned);
   }
 
-  touch(held: T): void {
-    held.touchedMs = this.#options.clock.monotonicMs();
+  touch(pinned: T): void {
+    pinned.touchedMs = this.#options.clock.monotonicMs();
   }
 
   isExpired({ touchedMs }: T): boolean {
@@ -61,12 +61,12 @@ export class HeldLinks<T extends LinkDirectory> {
   }
 
   /** Forgets the links immediately, and removes their directory in the background. */
-  drop(held: T): void {
-    const { directory } = held;
+  drop(pinned: T): void {
+    const { directory } = pinned;
     this.#byDirectory.delete(directory);
     // An earlier change may create new links in the same directory before the removal runs.
     const remove = async () => (this.#byDirectory.has(directory) ? undefined : this.remove(directory));
-    this.change(remove).catch((error: unknown) => this.#options.onRemovalFailure(held, error));
+    this.change(remove).catch((error: unknown) => this.#options.onRemovalFailure(pinned, error));
   }
 
   /** Resolves when the changes and removals that are queued now have finished. */
