@@ -101,8 +101,6 @@ export interface QueryOptions {
   readonly integerSources?: readonly string[] | undefined;
   /** Replaces the number of columns above which a query streams, so that tests cover both forms. See `plan/streaming.ts`. */
   readonly maxFleetColumns?: number | undefined;
-  /** Paths without wildcards that select all series below them. See `selectsBelow`. */
-  readonly parentPaths?: ReadonlySet<string>;
 }
 
 /** What a query has done so far. It is current from the query's start, unlike a result, which needs the columns. */
@@ -137,10 +135,10 @@ export interface ResultSet extends ResultNotes {
 }
 
 export interface QueryResult extends ResultSet {
-  /** The series that were skipped because of their type, in the form of `SelectStatement.skipped`. */
+  /** The series that were skipped because of their type, in the form of `PathTags.skipped`. */
   readonly skipped?: ReadonlySet<string>;
   /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
-  heldBytes(): number;
+  bufferedBytes(): number;
   /** What the replicas have sent so far. */
   received(): Received;
   /** Statistics of the coordinator's steps so far. Empty unless the query is traced. */

@@ -13,8 +13,10 @@ export {
   type SourcedColumn,
   type TagValues,
 } from "./api.ts";
+export { holdsValues as usesHeldValues } from "./bind/clauses.ts";
 export { countSeries } from "./bind/mixed-types.ts";
 export { resolveSelectQuotes } from "./bind/quoted-names.ts";
+export { readPaths } from "./bind/read-paths.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
@@ -37,9 +39,7 @@ export {
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
-export { usesHeldValues } from "./plan/held.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
-export { readPaths } from "./plan/select.ts";
 export { timeRangesOf } from "./plan/time-ranges.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
@@ -47,7 +47,7 @@ export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { runFragment } from "./replica/run.ts";
-export { executeQuery, findTagSets } from "./select.ts";
+export { executeQuery } from "./select.ts";
 export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
 export {
   type FieldSeries,
@@ -59,4 +59,5 @@ export {
   textOfKey,
 } from "./summary-rows.ts";
 export { TagColumn, type TaggedRows } from "./tag-column.ts";
+export { findTagSets } from "./tag-sets.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -3,64 +3,28 @@ import type { Expired, TimeRange } from "@ringtide/engine";
 import type {
   AggregateName,
   Call,
-  Comparison,
   Expression,
   FillItem,
   Holding,
-  Literal,
   RowPick,
   RowWindows,
   SelectItem,
-  SelectStatement,
 } from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { DialectRules, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
+import type { BoundSelect, OperandPlace } from "./bound-select.ts";
 import type { FillRule } from "./fill-rule.ts";
 import type { HeldAggregation, RawMeters, TimelineSpec } from "./held-model.ts";
 import type { TakesPoints } from "./last-points.ts";
 import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
+import type { Predicate } from "./predicate.ts";
 import type { Resumed } from "./resumed.ts";
 import type { TimeShift } from "./time-shift.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 export * from "./messages.ts";
-
-/**
- * A WHERE clause in executable form: `not` is pushed into the leaves, and time expressions are resolved. Series are
- * full paths, or measurements with ALIGN BY DEVICE. A comparison is false where its series is null. If a leaf matches
- * several series, the comparison must hold for `every` one, or for `some` if a `not` has inverted the leaf.
- */
-export type Predicate =
-  | { readonly kind: "and" | "or"; readonly operands: readonly Predicate[] }
-  | { readonly kind: "time"; readonly comparison: Comparison; readonly time: bigint }
-  | { readonly kind: "timeIn"; readonly times: readonly bigint[]; readonly negated: boolean }
-  | {
-      readonly kind: "value";
-      readonly series: readonly string[];
-      readonly quantifier: Quantifier;
-      readonly comparison: Comparison;
-      readonly literal: Literal;
-    }
-  | {
-      readonly kind: "valueIn";
-      readonly series: readonly string[];
-      readonly quantifier: Quantifier;
-      readonly literals: readonly Literal[];
-      readonly negated: boolean;
-    }
-  | ExpressionLeaf;
-
-/** A leaf that holds where the expression is true for `every` (or `some`) combination of its operands' series. */
-export interface ExpressionLeaf {
-  readonly kind: "expression";
-  readonly expression: Expression;
-  /** The series of each operand, in order of appearance. */
-  readonly operands: readonly (readonly string[])[];
-  readonly quantifier: Quantifier;
-}
-
-type Quantifier = "every" | "some";
+export type * from "./predicate.ts";
 
 /** How a query uses tags. With it, the nodes `key:value` of a device's path are tags. */
 export interface PathTags {
@@ -82,7 +46,7 @@ export interface PathTags {
    * feature `heldValues`.
    */
   readonly companions?: readonly string[];
-  /** See `SelectStatement`. */
+  /** See `SeriesInput`. */
   readonly rowMarker?: string;
 }
 
@@ -131,7 +95,7 @@ export interface Source {
   /** GROUP BY TAGS. Series are grouped as with GROUP BY LEVEL, but by the values of these tags. */
   readonly tagKeys: readonly string[] | undefined;
   readonly pathTags: PathTags | undefined;
-  /** See `SelectStatement`. */
+  /** See `BoundSelect`. */
   readonly keepsMissing?: true;
   readonly held?: HeldAggregation;
 }
@@ -245,7 +209,14 @@ export interface RowsPlan {
   /** True if the merged rows are in descending time order. */
   readonly descending: boolean;
   readonly steps: readonly Step[];
+  /** Another way to compute the first steps, which the coordinator takes for a large fleet. */
+  readonly streaming?: Streaming | undefined;
 }
+
+/** Replaces the merge of a plan, and its steps up to and including `lastStep`. See `plan/streaming.ts`. */
+export type Streaming =
+  | { readonly of: "tag sets"; readonly lastStep: TagsStep }
+  | { readonly of: "devices"; readonly compute: ComputeStep; readonly lastStep: AggregateLevelsStep };
 
 /** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
 export type Merge = { readonly by: "time" | "path" } | DevicesMerge | SetsMerge | ResultsMerge;
@@ -266,17 +237,11 @@ export interface SetsMerge {
 
 /** An inner query whose result an outer one reads. */
 export interface ResultInput {
-  readonly statement: SelectStatement;
+  readonly select: BoundSelect;
   readonly plan: Plan;
   readonly shift?: TimeShift | undefined;
   /** True if the input has a row for each device of a group, and the join adds up their values. */
   readonly addsDevices?: boolean;
-}
-
-/** An item of one input of a split query. A key of value groups is in all inputs. */
-export interface OperandPlace {
-  readonly input: number | undefined;
-  readonly item: number;
 }
 
 /** What the names in an outer query refer to. */
@@ -504,6 +469,14 @@ export interface AggregateLevelsStep extends AggregateStep {
   readonly computed: readonly Expression[];
 }
 
+/** Pivots the columns of GROUP BY TAGS into rows. */
+export interface TagsStep {
+  readonly kind: "tags";
+  readonly keys: readonly string[];
+  /** One entry per item. */
+  readonly aliases: readonly (string | undefined)[];
+}
+
 /** The columns that a clause refers to. */
 export interface PlannedColumn {
   readonly item: number;
@@ -525,12 +498,11 @@ export type Step =
   | LimitStep
   /** Folds the partial aggregates of all groups by level. */
   | { readonly kind: "level" }
-  /** Pivots the columns of GROUP BY TAGS into rows. `aliases` has one entry per item. */
-  | { readonly kind: "tags"; readonly keys: readonly string[]; readonly aliases: readonly (string | undefined)[] }
+  | TagsStep
   /** Adds notes about paths that matched no series. */
   | { readonly kind: "notes" }
   /** Adds the notes of ALIGN BY TAGS, before a sort dissolves the tag sets. */
-  | { readonly kind: "setNotes"; readonly statement: SelectStatement }
+  | { readonly kind: "setNotes"; readonly select: BoundSelect }
   /** Arranges the result columns in the order of the SELECT clause. */
   | { readonly kind: "columns"; readonly levels: readonly number[] | undefined }
   /** Like `columns`, but for ALIGN BY DEVICE: one column per measurement. */

@@ -1,15 +1,15 @@
 /* The driver of a query: it binds and plans the statement, runs the plan, and adds advice. */
 
 import { asRingtideError } from "@ringtide/common";
-import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
+import type { ExplainStatement } from "@ringtide/sql";
 import { type ColumnBatch, typedAs } from "@ringtide/tsfile";
 import { runWithHints } from "./advice/hints.ts";
 import { notedBatches } from "./advice/notes.ts";
 import { NOTES_OBSERVER, runWithNotes } from "./advice/observer.ts";
 import { notesOnFindings } from "./advice/warnings.ts";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "./api.ts";
-import { executeWithFallbacks } from "./bind/fallbacks.ts";
-import { prepareSelect } from "./bind/prepare.ts";
+import { Binder } from "./bind/binder.ts";
+import { explainingQuotedTexts, hasNeedlessQuotes, resolveQuotes } from "./bind/quoted-names.ts";
 import { throwIfAborted } from "./budget.ts";
 import { hasTagSets, runPlan, sharesColumns } from "./coordinator/execute.ts";
 import { explain, WatchedSteps } from "./coordinator/explain.ts";
@@ -21,9 +21,8 @@ import { METER_REVISION } from "./operators/meters/reports.ts";
 import { addKeyColumns } from "./operators/partition-columns.ts";
 import { watchResult } from "./operators/rounded-inputs.ts";
 import { addWindowEnds } from "./operators/window-ends.ts";
-import { mapBatches, partitioned } from "./partitions.ts";
-import { allSets } from "./plan/sets.ts";
-import type { TagSet } from "./set-batch.ts";
+import { mapBatches } from "./partitions.ts";
+import { planOf } from "./plan/plan.ts";
 
 /**
  * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
@@ -35,97 +34,95 @@ export function executeQuery(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  return executeWithFallbacks(statement, cluster, options, executeOnce);
+  const result = hasNeedlessQuotes(statement, options)
+    ? resolveQuotes(statement, cluster, options).then((resolved) => execute(resolved, cluster, options))
+    : execute(statement, cluster, options);
+  return statement.kind === "select" ? explainingQuotedTexts(result, statement, options) : result;
 }
 
-async function executeOnce(
-  statement: QueryStatement,
-  cluster: QueryCluster,
-  options: QueryOptions,
-): Promise<QueryResult> {
-  const run = new QueryRun(
+/** The only place where a query starts again. The binder learns each fact once, so the loop ends. */
+async function execute(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
+  const traces = options.traces === true;
+  if (statement.kind !== "select" && statement.kind !== "explain") {
+    const run = new QueryRun(cluster, options, traces);
+    return await inRun(run, () => show(run, statement));
+  }
+  const explained = statement.kind === "explain" ? statement : undefined;
+  const binder = new Binder(
+    statement.kind === "explain" ? statement.select : statement,
     cluster,
-    withRoundingOf(statement, options),
-    options.traces === true || (statement.kind === "explain" && statement.analyze),
+    options,
+    explained !== undefined,
   );
-  const steps = new WatchedSteps(options.deadline.clock);
+  for (;;) {
+    const run = new QueryRun(cluster, binder.options, traces || explained?.analyze === true);
+    let result: QueryResult;
+    try {
+      result = await inRun(run, (steps) => runSelect(run, binder, explained, steps));
+    } catch (error) {
+      await binder.learnFrom(error);
+      continue;
+    }
+    if (!binder.checksColumns || (await keepIfComplete(result, binder))) return binder.annotate(result);
+  }
+}
+
+/** Closes the result, unless it has all series. */
+async function keepIfComplete(result: QueryResult, binder: Binder): Promise<boolean> {
+  let isComplete = false;
   try {
-    throwIfAborted(options.signal);
-    const selects = statement.kind === "select" || statement.kind === "explain";
+    isComplete = !(await binder.learnFromColumns(result));
+    return isComplete;
+  } finally {
+    if (!isComplete) await result.batches[Symbol.asyncIterator]().return?.();
+  }
+}
+
+type OpenResult = ResultSet & Pick<QueryResult, "sources">;
+
+/** Closes the run if it fails before it has a result. */
+async function inRun(run: QueryRun, open: (steps: WatchedSteps) => Promise<OpenResult>): Promise<QueryResult> {
+  const { deadline, signal } = run.options;
+  const steps = new WatchedSteps(deadline.clock);
+  try {
+    throwIfAborted(signal);
     return {
-      ...(await (selects ? runSelect(run, statement, steps) : show(run, statement))),
+      ...(await open(steps)),
       notes: run.notes,
       revisedFrom: () => run.findings.all.flatMap(({ kind, time }) => (kind === METER_REVISION ? time : [])),
-      heldBytes: () => run.budget.usedBytes,
+      bufferedBytes: () => run.budget.usedBytes,
       received: () => run.received,
       steps: () => steps.figures,
     };
   } catch (error) {
     await run.close();
-    throwIfAborted(options.signal);
+    throwIfAborted(signal);
     throw asRingtideError(error);
-  }
-}
-
-/** The statement decides, because the plans of levels and tags read by device too. */
-function withRoundingOf(statement: QueryStatement, options: QueryOptions): QueryOptions {
-  const { rules } = options;
-  if (rules?.mixedNumbers !== "exactByDevice") return options;
-  const isByDevice = statement.kind === "select" && statement.alignByDevice && statement.alignByTags === undefined;
-  return { ...options, rules: { ...rules, mixedNumbers: isByDevice ? "exact" : "rounded" } };
-}
-
-/** The memory of an entry of `findTagSets`, excluding its characters. */
-const FOUND_SET_BYTES = 64;
-
-/**
- * Lists the tag sets of an ALIGN BY TAGS from the schema, whether or not they have points. Each has a bit for each of
- * the `measurements` (at most 31) that one of its devices has.
- */
-export async function findTagSets(
-  select: SelectStatement,
-  measurements: readonly string[],
-  cluster: QueryCluster,
-  options: QueryOptions,
-): Promise<Map<TagSet, number>> {
-  const run = new QueryRun(cluster, options);
-  try {
-    const sets = new Map<TagSet, number>();
-    for (const [bit, measurement] of measurements.entries()) {
-      const { batches } = await runWithNotes(run, allSets(select, select.alignByTags?.keys ?? [], run, measurement));
-      for await (const batch of batches)
-        for (const set of partitioned(batch).partitions) {
-          const mask = sets.get(set) ?? 0;
-          if (mask === 0) run.budget.reserve(FOUND_SET_BYTES + set.length);
-          sets.set(set, mask | (1 << bit));
-        }
-    }
-    return sets;
-  } finally {
-    await run.close();
   }
 }
 
 async function runSelect(
   run: QueryRun,
-  query: SelectStatement | ExplainStatement,
+  binder: Binder,
+  explained: ExplainStatement | undefined,
   steps: WatchedSteps,
-): Promise<ResultSet & Pick<QueryResult, "sources">> {
+): Promise<OpenResult> {
   const { traces, takesSets, takesDevices, listsDevices, mixesDevices } = run.options;
-  const { statement, plan } = await prepareSelect(run, query.kind === "explain" ? query.select : query, runWithNotes);
-  const planned = await (query.kind === "explain" || traces === true
+  const select = await binder.bind(run, runWithNotes);
+  const plan = await planOf(select, run);
+  const planned = await (explained !== undefined || traces === true
     ? runPlan(run, plan, NOTES_OBSERVER, steps)
-    : runWithHints(run, query, plan));
-  if (query.kind === "explain") return await explain(run, query, steps, plan, planned);
+    : runWithHints(run, binder, plan));
+  if (explained !== undefined) return await explain(run, explained, steps, plan, planned);
   const { partitionKey, answer } = plan;
-  const hasSets = hasTagSets({ statement, plan });
+  const hasSets = hasTagSets({ select, plan });
   const returnsPartitions = hasSets ? takesSets === true : partitionKey === "device" && takesDevices === true;
   const context = { source: plan.source, findings: run.findings };
-  const checked = sharesColumns(plan) ? watchResult(planned, statement, context) : planned;
-  let rows = addWindowEnds(checked, statement, plan.source);
+  const checked = sharesColumns(plan) ? watchResult(planned, select, context) : planned;
+  let rows = addWindowEnds(checked, select, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
   if (hasSets && run.rules.hasNotes && (!returnsPartitions || listsDevices === true))
-    rows = { ...rows, batches: await notedBatches(run, statement, rows) };
+    rows = { ...rows, batches: await notedBatches(run, select, rows) };
   if (partitionKey !== undefined && !returnsPartitions && rows.foundNothing !== true)
     rows = addKeyColumns(rows, partitionKey, answer.timesOrdered && mixesDevices !== true, run.pacer);
   const { columns, batches, foundNothing, last } = rows;
@@ -134,8 +131,8 @@ async function runSelect(
     columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
     ...(last !== undefined && { lastNames: last.names }),
     batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
-    finalNotes: () => notesOnFindings(run, query),
-    sources: () => sourcesOf(statement, rows, planned.found),
+    finalNotes: () => notesOnFindings(run, binder.statement),
+    sources: () => sourcesOf(select, rows, planned.found),
   };
 }
 

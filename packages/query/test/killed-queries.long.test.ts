@@ -3,9 +3,10 @@ import { systemClock } from "@ringtide/common/node";
 import { parse, type SelectStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { prepareSelect } from "../src/bind/prepare.ts";
+import { Binder } from "../src/bind/binder.ts";
 import { QueryRun } from "../src/coordinator/reply.ts";
 import type { Step } from "../src/model.ts";
+import { planOf } from "../src/plan/plan.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { collect, TestCluster } from "./support/test-cluster.ts";
 
@@ -69,8 +70,9 @@ async function stepsOf(sql: string): Promise<readonly Step[]> {
     signal: new AbortController().signal,
     deadline: new Deadline(systemClock, 1000),
   });
-  const { plan } = await prepareSelect(run, parse(sql, MS) as SelectStatement, () => expect.unreachable());
-  return plan.steps;
+  const binder = new Binder(parse(sql, MS) as SelectStatement, run.cluster, run.options, false);
+  const { steps } = await planOf(await binder.bind(run, () => expect.unreachable()), run);
+  return steps;
 }
 
 function newCluster(): TestCluster {

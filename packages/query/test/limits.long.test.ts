@@ -67,7 +67,7 @@ describe("the memory of a query", () => {
     const items = "sum(s * 2), first_value(s * 2), last_value(s * 2)";
     const result = await cluster.query(`select ${items} from root.g.* ${windows} align by device`);
     const bufferedBytes: number[] = [];
-    for await (const batch of result.batches) if (batch.rows > 0) bufferedBytes.push(result.heldBytes());
+    for await (const batch of result.batches) if (batch.rows > 0) bufferedBytes.push(result.bufferedBytes());
     expect(bufferedBytes).toHaveLength(9);
     expect(Math.min(...bufferedBytes)).toBeGreaterThan(2000 * 100);
     expect(Math.max(...bufferedBytes)).toBeLessThan(2 * Math.min(...bufferedBytes));

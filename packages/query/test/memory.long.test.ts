@@ -55,7 +55,7 @@ async function peakBytes(cluster: TestCluster, sql: string): Promise<number> {
     },
   };
   const result = await cluster.query(sql);
-  bufferedBytes = () => result.heldBytes();
+  bufferedBytes = () => result.bufferedBytes();
   for await (const _ of result.batches) sample();
   return peak;
 }

@@ -148,7 +148,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
   const { clock, gate, place, time, signal, finish, check, failure } = turns;
   const batches = rows.batches[Symbol.asyncIterator]();
   const rest = (handedBytes: number) => {
-    gate.rest(place, rows.heldBytes() + handedBytes + REST_BYTES);
+    gate.rest(place, rows.bufferedBytes() + handedBytes + REST_BYTES);
     time.rest();
   };
   // A client that is not reading will not fetch the error either, so release the query's resources immediately.

@@ -44,7 +44,7 @@ it("a query whose user loses access releases its resources, even if its client d
     },
     failure: (error: unknown) => error,
   };
-  const rows = readInTurns({ batches, heldBytes: () => 0 } as never, turns as never)[Symbol.asyncIterator]();
+  const rows = readInTurns({ batches, bufferedBytes: () => 0 } as never, turns as never)[Symbol.asyncIterator]();
   await expect(rows.next()).rejects.toMatchObject({ code: "NO_PERMISSION" });
   expect(ended).toEqual(["query", "rows"]);
 });

@@ -11,6 +11,7 @@ import {
   type PathText,
   type SelectStatement,
 } from "@ringtide/sql";
+import { outlineOf } from "../bind/clauses.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
@@ -38,7 +39,7 @@ export function clausePerDevice({ groupByLevels }: SelectStatement): string {
 export async function hintOnJointDevices(checked: CheckedSelect): Promise<string | undefined> {
   const { select } = checked;
   if (select.subquery !== undefined) return await hintOnJointDevices({ ...checked, select: select.subquery.select });
-  if (filtersDevices(select)) return undefined;
+  if (filtersDevices(outlineOf(select))) return undefined;
   const hasLevels = select.groupByLevels !== undefined;
   // With levels, HAVING tests the aggregates of the levels, not those of the devices.
   const conditions = { WHERE: select.where, HAVING: hasLevels ? undefined : select.having };
@@ -78,7 +79,7 @@ async function spansDevices(checked: CheckedSelect, paths: readonly PathText[]):
     (name) => hasWildcard(name) || (mayMatchSeveralDevices(select) && !name.startsWith("root.")),
   );
   for (const name of names.slice(0, MAX_NAMES)) {
-    const patterns = new Set(patternsOfPath(name, select, run.options));
+    const patterns = new Set(patternsOfPath(name, outlineOf(select), run.options));
     const open = patterns.values().filter(hasWildcard).take(MAX_WILDCARD_PATTERNS);
     const wildcards = Array.from(open, (text) => new PathPattern(text));
     // A continuous query may be created before its second device.

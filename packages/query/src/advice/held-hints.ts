@@ -21,13 +21,13 @@ import {
   singleTime,
 } from "@ringtide/sql";
 import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@ringtide/tsfile";
+import { bindClauses, holdsValues } from "../bind/clauses.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
-import { coveredRange, HeldPlanner, usesHeldValues } from "../plan/held.ts";
+import { coveredRange, HeldPlanner } from "../plan/held.ts";
 import { aggregatesOf, callsOf, columnNamed } from "../plan/outer-query.ts";
-import { withinRange } from "../plan/range.ts";
-import { timeRangeOf } from "../plan/select.ts";
+import { timeRangeOf, withinRange } from "../plan/range.ts";
 import { ALL_TIMES, earlier, hullOf, intersectRanges, later, NO_TIMES } from "../ranges.ts";
 import { type CheckedSelect, type Edit, sampleOf, withLocf } from "./hint-probes.ts";
 
@@ -75,7 +75,8 @@ async function adviceOnLocf(
   const { groupByTags: _, ...ungrouped } = select;
   const hasShift = callsOf(select).some((call) => call.function === "time_shift");
   if (overTime === undefined || select.groupByRows !== undefined || hasShift) return undefined;
-  if (HeldPlanner.of(ungrouped, run.options)?.rules.hasIntervals === true) return undefined;
+  if (HeldPlanner.of(bindClauses(ungrouped, run.options.now), run.options)?.rules.hasIntervals === true)
+    return undefined;
   if (tested === undefined)
     return `${overTime.typed} of locf misses the value from before a window, because another part of the statement needs rows with points: compute it in a query of its own`;
   const cause = `${overTime.typed} of locf sees only the times at which ${tested.text} has a point. To include the time between them`;
@@ -112,7 +113,7 @@ function probeOf(
   expressions: readonly Expression[],
   where: Expression | undefined,
 ): SelectStatement {
-  const { subquery, skipped } = select;
+  const { subquery } = select;
   const alignByDevice =
     subquery?.select.alignByDevice ??
     [...expressions, where]
@@ -121,14 +122,13 @@ function probeOf(
   return {
     ...sampleOf({ ...select, alignByDevice }, expressions, where),
     ...(subquery && { subquery }),
-    ...(skipped && { skipped }),
   };
 }
 
 /** For durations and windows that continue until now, although their series ended long ago. */
 export function hintOnEndedHistory(checked: CheckedSelect): Promise<string | undefined> | undefined {
   const { run, select } = checked;
-  if (select.groupByClock === undefined && !usesHeldValues(select)) return undefined;
+  if (select.groupByClock === undefined && !holdsValues(select)) return undefined;
   const { now, precision } = run.options;
   // A stored statement does not choose its range.
   if (run.options.isStored === true) return undefined;
@@ -352,7 +352,7 @@ async function hintOnCutLookBack(
   const { now, precision, zone } = run.options;
   const { from } = timeRangeOf(inner.where, now);
   if (run.options.isStored === true) return undefined;
-  if (from === MIN_TIME || !usesHeldValues(select)) return undefined;
+  if (from === MIN_TIME || !holdsValues(select)) return undefined;
   const start = rangeOf(select, now).from;
   const holding = expressionsOf(select)
     .flatMap(callsIn)

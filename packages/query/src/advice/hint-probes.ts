@@ -1,4 +1,5 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
+
 import { abortWith, RingtideError } from "@ringtide/common";
 import {
   type Expression,
@@ -12,17 +13,18 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
-import { prepareSelect } from "../bind/prepare.ts";
+import type { Binder } from "../bind/binder.ts";
+import { readPaths } from "../bind/read-paths.ts";
 import { batchBytes } from "../columns.ts";
-import type { RunPlan } from "../coordinator/fill.ts";
-import { someSeries } from "../coordinator/missing-paths.ts";
+import { Catalog } from "../coordinator/catalog.ts";
 import { QueryRun } from "../coordinator/reply.ts";
 import type { Finding } from "../findings.ts";
 import type { Plan, RowColumn, Rows } from "../model.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
+import { planOf } from "../plan/plan.ts";
 import { withinRange } from "../plan/range.ts";
-import { readPaths } from "../plan/select.ts";
 import { noteMeasurements } from "./notes.ts";
+import { runWithNotes } from "./observer.ts";
 
 /** A suggestion repeats the statement, and must fit into an HTTP header. */
 const MAX_STATEMENT_LENGTH = 1500;
@@ -101,12 +103,12 @@ export class Preview {
 /** Runs the queries that confirm a hint, with the privileges and the remaining memory of the user's query. */
 export class Probes {
   readonly #run: QueryRun;
-  readonly #runPlan: RunPlan;
+  readonly #binder: Binder;
   #endMs: number | undefined;
 
-  constructor(run: QueryRun, runPlan: RunPlan) {
+  constructor(run: QueryRun, binder: Binder) {
     this.#run = run;
-    this.#runPlan = runPlan;
+    this.#binder = binder;
   }
 
   /** True if `test` accepts a batch of the result. */
@@ -115,8 +117,8 @@ export class Probes {
     test: (batch: PartitionedBatch, columns: readonly RowColumn[]) => boolean,
   ): Promise<boolean> {
     return this.#attempt(async (run) => {
-      const { plan } = await prepareSelect(run, select, this.#runPlan);
-      const { columns, batches } = await this.#runPlan(run, plan);
+      const plan = await this.#plan(select, run);
+      const { columns, batches } = await runWithNotes(run, plan);
       for await (const batch of batches) if (test(partitioned(batch), columns)) return true;
       return false;
     });
@@ -128,8 +130,8 @@ export class Probes {
     visit: (batch: PartitionedBatch, columns: readonly RowColumn[]) => void,
   ): Promise<boolean> {
     return this.#attempt(async (run) => {
-      const { plan } = await prepareSelect(run, select, this.#runPlan);
-      const { columns, batches } = await this.#runPlan(run, plan);
+      const plan = await this.#plan(select, run);
+      const { columns, batches } = await runWithNotes(run, plan);
       for await (const batch of batches) visit(partitioned(batch), columns);
       return true;
     });
@@ -146,7 +148,7 @@ export class Probes {
     try {
       // With a bounded range, planning does not search for the first point.
       const where = withinRange(select.where, { from: options.now - 1n, to: options.now });
-      await prepareSelect(run, { ...select, where }, this.#runPlan);
+      await this.#plan({ ...select, where }, run);
       return text;
     } catch (error) {
       if (error instanceof RingtideError) return undefined;
@@ -158,7 +160,7 @@ export class Probes {
 
   /** True if there is a series at or below one of the patterns. */
   hasSeries(patterns: readonly string[]): Promise<boolean> {
-    return this.#attempt(async (run) => (await someSeries(run, patterns, 1)).length > 0);
+    return this.#attempt(async (run) => await new Catalog(run).hasSeries(patterns));
   }
 
   /** Adds notes about the names that no device of FROM has. Returns true if there are any. */
@@ -168,6 +170,10 @@ export class Probes {
       this.#run.notes.push(...run.notes);
       return run.notes.length > 0;
     });
+  }
+
+  async #plan(statement: SelectStatement, run: QueryRun): Promise<Plan> {
+    return await planOf(await this.#binder.bindSimilar(statement, run, runWithNotes), run);
   }
 
   /** A probe that fails or times out confirms nothing. The user's result does not depend on it. */
@@ -282,10 +288,7 @@ export function suggest(
     const times =
       clause === "" || hasTimeSeries ? [] : parsed.items.map(({ expression }) => expression).filter(isTimeName);
     const timeEdits = times.flatMap(seriesIn).map(({ place }) => ({ place, name: "to_timestamp", argument: place }));
-    return {
-      text: applyEdits(text, timeEdits),
-      select: { ...select, ...(original.skipped && { skipped: original.skipped }) },
-    };
+    return { text: applyEdits(text, timeEdits), select };
   } catch (error) {
     if (error instanceof RingtideError) return undefined;
     throw error;

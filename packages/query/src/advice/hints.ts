@@ -32,6 +32,8 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
+import type { Binder } from "../bind/binder.ts";
+import { holdsValues, outlineOf } from "../bind/clauses.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import { type PlanRows, runPlan } from "../coordinator/execute.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
@@ -40,7 +42,7 @@ import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
-import { coveredRange, filtersDevices, usesHeldValues } from "../plan/held.ts";
+import { coveredRange, filtersDevices } from "../plan/held.ts";
 import { countsMixedRuns } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { interleavesDevices } from "../plan/sets.ts";
@@ -49,7 +51,7 @@ import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
 import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
-import { NOTES_OBSERVER, runWithNotes } from "./observer.ts";
+import { NOTES_OBSERVER } from "./observer.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
 import { hintOnStateFilter } from "./state-filter-hint.ts";
 import { checkStatement } from "./warnings.ts";
@@ -93,8 +95,9 @@ interface Inspection {
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
-export function runWithHints(run: QueryRun, select: SelectStatement, plan: Plan): Promise<PlanRows> {
+export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise<PlanRows> {
   if (run.options.sql === undefined || !run.rules.hasNotes) return runPlan(run, plan, NOTES_OBSERVER);
+  const select = binder.statement;
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   const decreases = suspects?.hasCounters === true ? new DecreaseObserver(run) : undefined;
@@ -102,14 +105,14 @@ export function runWithHints(run: QueryRun, select: SelectStatement, plan: Plan)
     const hints = fraction === undefined ? [] : [hintNote(hintOnFraction(fraction))];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
-      const checked = { run, select, probes: new Probes(run, runWithNotes), plan };
+      const checked = { run, select, probes: new Probes(run, binder), plan };
       hints.push(...(await checkStatement(checked)).map(hintNote));
       const joint = await hintOnJointDevices(checked);
       const text = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
       let hint = optionalHint(text);
       if (suspects !== undefined && rows.foundNothing !== true) {
         const inspection = { ...checked, suspects, preview: new Preview(rows), joint, decreases };
-        const empty = await findEmptyItems(inspection, new Probes(run, runWithNotes));
+        const empty = await findEmptyItems(inspection, new Probes(run, binder));
         if (hints.length === 0) hint = await findHint(inspection, empty);
         batches = inspection.preview.replay();
       }
@@ -142,7 +145,7 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
     ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
   );
-  if (usesHeldValues(select)) {
+  if (holdsValues(select)) {
     // With such an aggregate, the series of WHERE hold without `locf`.
     const holdsAll = items.flatMap(callsIn).some(isHeldAggregate);
     const heldNames = [...tested, ...operands];
@@ -164,7 +167,7 @@ function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
 }
 
 function mixingCallOf(select: SelectStatement): Call | undefined {
-  if (!interleavesDevices(select) || !mayMatchSeveralDevices(select)) return undefined;
+  if (!interleavesDevices(outlineOf(select)) || !mayMatchSeveralDevices(select)) return undefined;
   return valueItemsOf(select).flatMap(callsIn).find(readsConsecutivePoints);
 }
 
@@ -280,7 +283,7 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
     ...filters,
   ]);
   const sample = sampleOf(
-    { ...select, alignByDevice: filtersDevices(aligned) },
+    { ...select, alignByDevice: filtersDevices(outlineOf(aligned)) },
     names.map(seriesNamed),
     timeConditionOf(inspection),
   );
@@ -324,7 +327,7 @@ async function hintOnMixedDevices(inspection: Inspection): Promise<string | unde
 /** Like `hintOnMixedDevices`, for a statement whose rows come from inner queries. */
 async function hintOnMixedInputs(checked: CheckedSelect): Promise<string | undefined> {
   const levels = levelsOf(checked.select);
-  if (levels.some(countsMixedRuns))
+  if (levels.map(outlineOf).some(countsMixedRuns))
     return "count_if reads the devices of the subquery as one series. To count the runs of each device, use ALIGN BY DEVICE in both queries";
   const select = levels.at(-1) as SelectStatement;
   const call = mixingCallOf(select);

@@ -7,7 +7,7 @@ import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { hintNote, type Note, plainNote, warningNote } from "../note.ts";
 import { DEFECTS } from "../operators/meters/rules.ts";
-import { timeRangeOf } from "../plan/select.ts";
+import { timeRangeOf } from "../plan/range.ts";
 import { type FindingSummary, suggest } from "./hint-probes.ts";
 
 export function noteOnDefects({ select, findings, example, place }: FindingSummary): Note {

@@ -1,10 +1,11 @@
 import { PathPattern, parentOf } from "@ringtide/common";
-import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type PathText, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
-import { addNote, hintOnKeys, noMatch, noteOn, someSeries } from "../coordinator/missing-paths.ts";
+import { type BoundSelect, keyNamesOf, seriesInputOf } from "../bound-select.ts";
+import { Catalog } from "../coordinator/catalog.ts";
+import { addNote, hintOnKeys, noMatch, noteOn } from "../coordinator/missing-paths.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
-import { tagKeysBelow } from "../coordinator/tag-lists.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
 import { type Note, plainNote } from "../note.ts";
 import { partitioned } from "../partitions.ts";
@@ -74,10 +75,10 @@ function missingSeries(path: string): Note {
 async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<Note | undefined> {
   const name = pattern.nodes.at(-1) ?? "";
   const mayBeTag = pattern.nodes.at(-2) === "**";
-  if (mayBeTag && (await tagKeysBelow(run, parentOf(pattern.nodes))).has(name))
+  if (mayBeTag && (await new Catalog(run).tagKeys(parentOf(pattern.nodes))).has(name))
     return noMatch(`no series match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`, pattern.text);
   const own = mayBeTag ? ownSeriesOf(pattern) : undefined;
-  if (own !== undefined && (await someSeries(run, [own.text], 1)).length > 0)
+  if (own !== undefined && (await new Catalog(run).hasSeries([own.text])))
     return noMatch(
       `no series match ${pattern.path}: write FROM ${parentOf(own.nodes)} for the series of that device itself`,
       pattern.path,
@@ -110,7 +111,7 @@ async function noteUntagged(
   if (own.length === 0) return;
   const groups = run.cluster.groupsOf(own.map(({ nodes }) => new PathPattern(parentOf(nodes))));
   const texts = own.map(({ text }) => text);
-  const found = await someSeries(run, texts, 1, groups);
+  const found = await new Catalog(run).someSeries(texts, 1, groups);
   const omitted = found.find((nodes) => !patterns.some((pattern) => pattern.matches(nodes)));
   if (omitted === undefined) return;
   const device = parentOf(omitted);
@@ -127,12 +128,16 @@ async function noteUnchosen(run: QueryRun, missing: readonly string[], condition
   const { path, nodes } = new PathPattern(missing[0] ?? "root");
   const note = (hint: string | undefined) =>
     addNote(run, noMatch(`no series match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`));
-  const known = await tagKeysBelow(run, path);
+  const known = await new Catalog(run).tagKeys(path);
   if (known.size > 0) return note(hintOnKeys(known, leafSeries(condition).flat()));
   const device = parentOf(nodes);
-  if (nodes.length > 2 && !nodes.includes("**") && (await tagKeysBelow(run, `${device}.**.${nodes.at(-1)}`)).size > 0)
+  if (
+    nodes.length > 2 &&
+    !nodes.includes("**") &&
+    (await new Catalog(run).tagKeys(`${device}.**.${nodes.at(-1)}`)).size > 0
+  )
     return note(`write FROM ${device}.** for the devices with tags`);
-  if ((await someSeries(run, [path], 1)).length > 0) return note(hintOnKeys(known, []));
+  if (await new Catalog(run).hasSeries([path])) return note(hintOnKeys(known, []));
   await noteMissing(run, missing.slice(0, 1));
 }
 
@@ -143,7 +148,7 @@ export async function noteMeasurements(
   names: readonly string[],
 ): Promise<void> {
   const [device = "root"] = from;
-  const exists = async (patterns: readonly string[]) => (await someSeries(run, patterns, 1)).length > 0;
+  const exists = async (patterns: readonly string[]) => await new Catalog(run).hasSeries(patterns);
   for (const name of names.slice(0, MAX_NAMES)) {
     if (run.notes.length >= MAX_NOTES) return;
     if (await exists(from.map((path) => `${path}.${name}`))) continue;
@@ -161,7 +166,7 @@ export async function noteMeasurements(
 async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: readonly string[]): Promise<void> {
   if (from.length > MAX_NAMES) return;
   const known = new Set<string>();
-  for (const path of from) for (const key of await tagKeysBelow(run, path)) known.add(key);
+  for (const path of from) for (const key of await new Catalog(run).tagKeys(path)) known.add(key);
   const hint = hintOnKeys(known, keys);
   if (hint !== undefined) addNote(run, plainNote(`series of ${from.join(", ")}: ${hint}`));
 }
@@ -172,14 +177,15 @@ async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: rea
  */
 export async function notedBatches(
   run: QueryRun,
-  select: SelectStatement,
+  select: BoundSelect,
   { columns, batches }: Rows,
 ): Promise<AsyncGenerator<ColumnBatch>> {
-  const { from, items, where, tagCondition, alignByTags } = select;
+  const { items, where } = select;
+  const { tagCondition } = select.parameters;
   const first = await batches.next();
   const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
-  const paths = from.map(({ text }) => text);
-  const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
+  const paths = seriesInputOf(select).from;
+  const named = [...items.map(({ expression }) => expression), where].flatMap(seriesIn);
   const textsOf = (some: readonly PathText[]) => [
     ...new Set(some.flatMap(({ text, isReference }) => (isReference ? [] : text))),
   ];
@@ -192,10 +198,13 @@ export async function notedBatches(
   // A missing tag sorts first, so the first set lacks every key that no device has.
   const values = set === undefined ? undefined : valuesOfSet(set);
   const foundNothing = set === undefined && !hasAllSeries;
-  const keys =
-    alignByTags?.keys.filter((key, at) => replicaKeyOf(key, select) === key && (foundNothing || values?.[at] === "")) ??
-    [];
-  if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
+  const keys = keyNamesOf(select).filter(
+    (key, at) => replicaKeyOf(key, select) === key && (foundNothing || values?.[at] === ""),
+  );
+  if (foundNothing)
+    keys.push(
+      ...new Set([...textsOf(named.filter(({ isTag }) => isTag === true)), ...leafSeries(tagCondition).flat()]),
+    );
   const hasOnlyHints = (): boolean => run.notes.every(({ level }) => level === "hint");
   if (keys.length > 0 && (set !== undefined || hasOnlyHints())) await noteUnknownKeys(run, paths, keys);
   if (tagCondition === undefined && hasOnlyHints())

@@ -18,7 +18,7 @@ function beforeStep(rows: Rows, step: Step, { query, source, found }: ObservedPl
     case "notes":
       return noteSelected(query, source, found).then(() => rows);
     case "setNotes":
-      return notedBatches(query, step.statement, rows).then((batches) => ({ ...rows, batches }));
+      return notedBatches(query, step.select, rows).then((batches) => ({ ...rows, batches }));
     case "tags":
       return noteGroupedKeys(query, source, found).then(() => rows);
     case "hold":

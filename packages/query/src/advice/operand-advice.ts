@@ -16,7 +16,7 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { joinsRows } from "../expressions/operands.ts";
-import { timeRangeOf } from "../plan/select.ts";
+import { timeRangeOf } from "../plan/range.ts";
 import { type CheckedSelect, type Edit, suggest, textAt, withLocf } from "./hint-probes.ts";
 
 /** The aggregates whose result does not change if a row is repeated at a later time. */

@@ -5,9 +5,9 @@
 
 import { callsIn, type Expression, type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { columnAt, isPresent, rowNumbers, type Value, valueAt } from "@ringtide/tsfile";
+import { holdsValues } from "../bind/clauses.ts";
 import { measurementsIn } from "../bind/names.ts";
 import { isSingleName } from "../expressions/held.ts";
-import { usesHeldValues } from "../plan/held.ts";
 import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
 import { type CheckedSelect, sampleOf, withLocf } from "./hint-probes.ts";
 
@@ -26,7 +26,7 @@ export async function hintOnStateFilter(
   const { select, probes } = checked;
   const state = filters.find((path) => isSingleName(path) && isComparedAsState(select, path));
   // With held values, the series of WHERE may hold without `locf`.
-  if (state === undefined || usesHeldValues(select)) return undefined;
+  if (state === undefined || holdsValues(select)) return undefined;
   const subject = aggregatesOf(select)
     .flatMap(measurementsIn)
     .find((path) => isSingleName(path) && path.text !== state.text);

@@ -2,26 +2,19 @@ import { hasCode } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, typeName } from "@ringtide/tsfile";
 import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
+import { type BoundSelect, seriesInputOf } from "../bound-select.ts";
 import { QueryPacer } from "../budget.ts";
+import { Catalog } from "../coordinator/catalog.ts";
 import { withShortPaths } from "../coordinator/missing-paths.ts";
-import { plainFragment, QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
 import type { Note } from "../note.ts";
 import { OTHER_TYPE_REASON } from "../operators/common-type.ts";
-import { choiceByTags, devicesOf, groupsOf, pathTagsOf, patternsOfPath, readPaths } from "../plan/select.ts";
-import {
-  countOf,
-  isTypeError,
-  minorityOf,
-  type PathUse,
-  pathUsesOf,
-  suits,
-  TYPE_RULES,
-  type TypeRule,
-} from "../plan/type-choice.ts";
-import { ALL_TIMES } from "../ranges.ts";
+import { choiceOf, devicesOf, pathTagsOf, patternsOfPath } from "../plan/select.ts";
 import { isExact, skipKey } from "../series.ts";
+import { bindClauses } from "./clauses.ts";
+import { pathsOf } from "./read-paths.ts";
+import { countOf, minorityOf, type PathUse, pathUsesOf, suits, TYPE_RULES, type TypeRule } from "./type-choice.ts";
 
 /*
  * One sender can give its series another type than the rest of a fleet has. A query that fails on types therefore asks
@@ -45,50 +38,93 @@ interface Skip {
 const MAX_EXAMPLES = 3;
 const REASONS = { unsuitable: "the statement needs another type", outnumbered: OTHER_TYPE_REASON };
 
-/** Runs a SELECT, if necessary without the series whose types would make it fail for all others. */
-export async function withMixedTypes(
-  statement: SelectStatement,
-  cluster: QueryCluster,
-  options: QueryOptions,
-  execute: (statement: SelectStatement) => Promise<QueryResult>,
-): Promise<QueryResult> {
-  const maySkip = (options.rules ?? OWN_RULES).mixesTypes || statement.keepsMissing === true;
-  if (!maySkip || statement.last || statement.rowMarker !== undefined) return await execute(statement);
-  const errors: unknown[] = [];
-  const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>
-    execute(select).catch((error: unknown) => {
-      if (!isTypeError(error)) throw error;
-      errors.push(error);
-      return undefined;
+/** Chooses the series to skip, if their types would make a SELECT fail for all others. */
+export class TypeChoice {
+  /** The query to try next. */
+  select: BoundSelect;
+  /** True until `lookUp` has made the requests that must precede the first attempt. */
+  needsLookups: boolean;
+  readonly #written: BoundSelect;
+  readonly #cluster: QueryCluster;
+  readonly #options: QueryOptions;
+  /** The queries that read series. Empty if none may be skipped. */
+  readonly #reads: readonly BoundSelect[];
+  readonly #reportsExcluded: boolean;
+  #excluded: readonly Skip[] = [];
+  #skips: readonly Skip[] | undefined;
+  /** The skips of each query under the rules that were not tried yet. */
+  #choices: ReadonlyMap<BoundSelect, readonly Skip[]>[] | undefined;
+  #firstError: unknown;
+
+  constructor(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions) {
+    const select = bindClauses(statement, options.now);
+    const mixesTypes = (options.rules ?? OWN_RULES).mixesTypes || select.keepsMissing;
+    const maySkip = mixesTypes && !select.last && statement.rowMarker === undefined;
+    this.#written = select;
+    this.#cluster = cluster;
+    this.#options = options;
+    this.#reads = maySkip ? readsOf(select) : [];
+    this.#reportsExcluded = maySkip && statement.reportsExcluded === true;
+    this.needsLookups = this.#reportsExcluded || this.#reads.some(namesTypes);
+    this.select = this.#reads.some(filtersFleet) ? withSkips(select, () => []) : select;
+  }
+
+  async lookUp(): Promise<void> {
+    this.needsLookups = false;
+    if (this.#reportsExcluded) this.#excluded = await excludedSeries(this.#written, this.#cluster, this.#options);
+    if (this.#reads.some(namesTypes)) await this.#takeNextChoice(new Set());
+  }
+
+  /** Skips other series after an error about types. If no rule is left, it throws the first such error. */
+  async chooseOthers(error: unknown): Promise<void> {
+    this.#firstError ??= error;
+    if (this.#reads.length === 0 || !(await this.#takeNextChoice(new Set([""])))) throw this.#firstError;
+  }
+
+  /** Makes another query over the same paths skip the same series. */
+  applyTo(other: BoundSelect): BoundSelect {
+    const skips = this.#skips ?? [];
+    return skips.length > 0 || readsOf(other).some(filtersFleet) ? withSkips(other, () => skips) : other;
+  }
+
+  annotate(result: QueryResult): QueryResult {
+    if (this.#skips === undefined && this.#excluded.length === 0) return result;
+    return withNotes(result, [...this.#excluded, ...(this.#skips ?? [])]);
+  }
+
+  async #takeNextChoice(tried: Set<string>): Promise<boolean> {
+    this.#choices ??= await this.#findChoices(tried);
+    const choice = this.#choices.shift();
+    if (choice === undefined) return false;
+    this.#skips = Array.from(choice.values()).flat();
+    this.select = withSkips(this.#written, (read) => choice.get(read) ?? []);
+    return true;
+  }
+
+  /** Returns the choice of each rule, without those that skip the same series as an earlier one or as one of `tried`. */
+  async #findChoices(tried: Set<string>): Promise<ReadonlyMap<BoundSelect, readonly Skip[]>[]> {
+    const counted = new Map<BoundSelect, readonly CountedPath[]>();
+    for (const read of this.#reads) counted.set(read, await countPaths(read, this.#cluster, this.#options));
+    return TYPE_RULES.flatMap((rule) => {
+      const choice = new Map(Array.from(counted, ([read, paths]) => [read, skipsOf(read, paths, rule)]));
+      const key = Array.from(choice.values())
+        .flat()
+        .flatMap(({ keys }) => keys)
+        .join();
+      if (tried.has(key)) return [];
+      tried.add(key);
+      return [choice];
     });
-  const reads = readsOf(statement);
-  const excluded = statement.reportsExcluded === true ? await excludedSeries(statement, cluster, options) : [];
-  const tried = new Set<string>();
-  if (!reads.some(namesTypes)) {
-    const result = await attempt(reads.some(filtersFleet) ? withSkips(statement, new Map()) : statement);
-    if (result !== undefined) return excluded.length === 0 ? result : withNotes(result, excluded);
-    tried.add("");
   }
-  const counted = new Map<SelectStatement, readonly CountedPath[]>();
-  for (const read of reads) counted.set(read, await countPaths(read, cluster, options));
-  for (const rule of TYPE_RULES) {
-    const skips = new Map(Array.from(counted, ([read, paths]) => [read, skipsOf(read, paths, rule)]));
-    const all = Array.from(skips.values()).flat();
-    const key = all.flatMap(({ keys }) => keys).join();
-    if (tried.has(key)) continue;
-    tried.add(key);
-    const result = await attempt(withSkips(statement, skips));
-    if (result !== undefined) return withNotes(result, [...excluded, ...all]);
-  }
-  throw errors[0];
 }
 
 /** Returns the series that `wildcardTypes` excludes, except for the measurements that no device has with a suitable type. */
 async function excludedSeries(
-  { wildcardTypes: _, ...select }: SelectStatement,
+  written: BoundSelect,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<readonly Skip[]> {
+  const select = { ...written, input: { ...seriesInputOf(written), wildcardTypes: undefined } };
   const paths = await countPaths(select, cluster, options).catch((error: unknown) => {
     // The query itself does not hold the names of the excluded series, so their number must not make it fail.
     if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
@@ -104,44 +140,44 @@ async function excludedSeries(
     });
 }
 
-/** Returns the SELECTs that read series, rather than the rows of subqueries. */
-function readsOf(select: SelectStatement): readonly SelectStatement[] {
-  if (select.subquery !== undefined) return readsOf(select.subquery.select);
-  return select.alignByTags?.subqueries?.selects.flatMap(readsOf) ?? [select];
+/** Returns the queries that read series, rather than the rows of subqueries. */
+function readsOf(select: BoundSelect): readonly BoundSelect[] {
+  const { input } = select;
+  if (input.of === "subquery") return readsOf(input.select);
+  return input.of === "fields" ? input.selects.flatMap(readsOf) : [select];
 }
 
-function withSkips(select: SelectStatement, skips: ReadonlyMap<SelectStatement, readonly Skip[]>): SelectStatement {
-  const { alignByTags, subquery } = select;
-  if (subquery !== undefined) return { ...select, subquery: { select: withSkips(subquery.select, skips) } };
-  if (alignByTags?.subqueries === undefined)
-    return { ...select, skipped: new Set(skips.get(select)?.flatMap(({ keys }) => keys)) };
-  const selects = alignByTags.subqueries.selects.map((one) => withSkips(one, skips));
-  return { ...select, alignByTags: { ...alignByTags, subqueries: { ...alignByTags.subqueries, selects } } };
+function withSkips(select: BoundSelect, skipsIn: (read: BoundSelect) => readonly Skip[]): BoundSelect {
+  const { input } = select;
+  if (input.of === "subquery") return { ...select, input: { ...input, select: withSkips(input.select, skipsIn) } };
+  if (input.of === "fields")
+    return { ...select, input: { ...input, selects: input.selects.map((one) => withSkips(one, skipsIn)) } };
+  const skipped = new Set(skipsIn(select).flatMap(({ keys }) => keys));
+  return { ...select, input: { ...seriesInputOf(select), skipped } };
 }
 
-function namesTypes({ items, where, alignByTags }: SelectStatement): boolean {
-  if (alignByTags === undefined) return false;
+function namesTypes({ items, where, shape }: BoundSelect): boolean {
+  if (shape !== "sets") return false;
   const expressions = [where, ...items.map(({ expression }) => expression)];
   return expressions.some((expression) => seriesIn(expression).some(({ types }) => types !== undefined));
 }
 
 /** True if replicas must be asked to check the types of WHERE in advance. For tag sets, they always do. */
-function filtersFleet(select: SelectStatement): boolean {
-  if (select.alignByTags !== undefined || seriesIn(select.where).length === 0) return false;
-  return select.from.length > 1 || !readPaths(select).every(isExact);
+function filtersFleet(select: BoundSelect): boolean {
+  if (select.shape === "sets" || seriesIn(select.where).length === 0) return false;
+  return seriesInputOf(select).from.length > 1 || !pathsOf(select).every(isExact);
 }
 
 /** Asks the groups for the types of the series that each path of a SELECT matches. */
 async function countPaths(
-  select: SelectStatement,
+  select: BoundSelect,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<readonly CountedPath[]> {
   const uses = pathUsesOf(select);
-  const alignByDevice = select.alignByDevice || select.alignByTags !== undefined;
-  const filtersDevices = alignByDevice || pathTagsOf(select)?.filtersDevices === true;
-  const ownPatterns = ({ text }: PathUse): readonly string[] =>
-    patternsOfPath(text, { ...select, alignByDevice }, options);
+  const read: BoundSelect = select.shape === "sets" ? { ...select, shape: "devices" } : select;
+  const filtersDevices = read.shape === "devices" || pathTagsOf(select)?.filtersDevices === true;
+  const ownPatterns = ({ text }: PathUse): readonly string[] => patternsOfPath(text, read, options);
   // `*` also selects deeper devices, and a filter reads the measurements of each selected device.
   const devices = new Set(
     uses
@@ -155,7 +191,9 @@ async function countPaths(
     ...ownPatterns(use),
     ...(isPerDevice(use) ? Array.from(devices, (device) => `${device}.${use.text}`) : []),
   ]);
-  const found = await seriesByPattern([...new Set(patterns.flat())], select, new QueryRun(cluster, options));
+  const found = await Catalog.ask(cluster, options, (catalog) =>
+    catalog.types([...new Set(patterns.flat())], choiceOf(select)),
+  );
   const pacer = new QueryPacer(options.deadline.clock, options.signal);
   const counted: CountedPath[] = [];
   for (const [at, use] of uses.entries()) {
@@ -185,12 +223,13 @@ interface SeriesCount {
 
 /** Counts the series that a SELECT reads. The responses do not grow with a fleet. */
 export async function countSeries(
-  select: SelectStatement,
+  statement: SelectStatement,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<SeriesCount> {
+  const select = bindClauses(statement, options.now);
   const patterns = [...new Set(pathUsesOf(select).flatMap(({ text }) => patternsOfPath(text, select, options)))];
-  const found = await seriesByPattern(patterns, select, new QueryRun(cluster, options));
+  const found = await Catalog.ask(cluster, options, (catalog) => catalog.types(patterns, choiceOf(select)));
   const series = [...new Set(Array.from(found.values()).flat())];
   const types = new Map<string, Set<SeriesType>>();
   for (const { measurement, type } of series)
@@ -198,34 +237,11 @@ export async function countSeries(
   return { count: countOf(series), types };
 }
 
-/** Returns, for each pattern, one series for each measurement, type and group. Closes the run. */
-export async function seriesByPattern(
-  patterns: readonly string[],
-  select: SelectStatement,
-  run: QueryRun,
-): Promise<ReadonlyMap<string, readonly ResolvedSeries[]>> {
-  try {
-    const fragment = {
-      ...plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "countTypes" }),
-      // With `byDevice`, listing the names is not charged any column memory.
-      byDevice: true,
-      pathTags: choiceByTags(select.tagCondition, select),
-    };
-    const replies = await run.openSelect(new Map(groupsOf(run.cluster, patterns).map((group) => [group, fragment])));
-    const found = new Map<string, ResolvedSeries[]>(patterns.map((pattern) => [pattern, []]));
-    for (const series of replies.flatMap((reply) => reply.series))
-      for (const at of series.patterns) found.get(patterns[at] as string)?.push(series);
-    return found;
-  } finally {
-    await run.close();
-  }
-}
-
 /** Returns nothing if the statement itself is wrong, so that it keeps its error. */
-function skipsOf(select: SelectStatement, paths: readonly CountedPath[], rule: TypeRule): readonly Skip[] {
+function skipsOf(select: BoundSelect, paths: readonly CountedPath[], rule: TypeRule): readonly Skip[] {
   const hasSeries = paths.some(({ isSelected, keys, unsuitable }) => isSelected && keys.size > unsuitable.size);
   // A front end that names types has checked the statement against all devices, not only the selected ones.
-  const mayLosePath = namesTypes(select) || (select.keepsMissing === true && hasSeries);
+  const mayLosePath = namesTypes(select) || (select.keepsMissing && hasSeries);
   const lost = paths.filter(({ keys, unsuitable }) => keys.size > 0 && unsuitable.size === keys.size);
   if (lost.some((path) => !mayLosePath || needsSeveralTypes(path))) return [];
   const unwanted = new Set(paths.flatMap(({ unsuitable }) => [...unsuitable]));

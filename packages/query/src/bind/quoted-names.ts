@@ -15,12 +15,11 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
-import { someSeries } from "../coordinator/missing-paths.ts";
-import { QueryRun } from "../coordinator/reply.ts";
-import { patternsOfPath } from "../plan/select.ts";
-import { isTypeError } from "../plan/type-choice.ts";
-import { seriesByPattern } from "./mixed-types.ts";
+import { Catalog } from "../coordinator/catalog.ts";
+import { choiceOf, patternsOfPath } from "../plan/select.ts";
+import { bindClauses, outlineOf } from "./clauses.ts";
 import { measurementsIn, namesOf } from "./names.ts";
+import { isTypeError } from "./type-choice.ts";
 
 /** Each text costs a request. */
 const MAX_CHECKED_TEXTS = 3;
@@ -55,14 +54,13 @@ export async function resolveQuotes(
   if (statement.kind === "explain")
     return { ...statement, select: await resolveSelectQuotes(statement.select, cluster, options) };
   if (!("path" in statement) || statement.path === undefined) return statement;
-  const run = new QueryRun(cluster, options);
-  try {
-    const exists = async ({ text }: PathText): Promise<boolean> => (await someSeries(run, [text], 1)).length > 0;
-    const path = unquoted(statement.path);
-    return !(await exists(statement.path)) && (await exists(path)) ? { ...statement, path } : statement;
-  } finally {
-    await run.close();
-  }
+  const written = statement.path;
+  const path = unquoted(written);
+  return await Catalog.ask(cluster, options, async (catalog) =>
+    !(await catalog.hasSeries([written.text])) && (await catalog.hasSeries([path.text]))
+      ? { ...statement, path }
+      : statement,
+  );
 }
 
 export async function resolveSelectQuotes(
@@ -75,10 +73,12 @@ export async function resolveSelectQuotes(
     return { ...select, subquery: { select: await resolveSelectQuotes(select.subquery.select, cluster, options) } };
   const spellingsOf = (path: PathText): readonly PathText[] => [path, unquoted(path)];
   const patternsOf = (from: readonly PathText[], names: readonly PathText[]): readonly string[] =>
-    namesOf(names).flatMap((name) => patternsOfPath(name, { ...select, from }, options));
+    namesOf(names).flatMap((name) => patternsOfPath(name, outlineOf({ ...select, from }), options));
   const names = expressionsOf(select).flatMap(measurementsIn).flatMap(spellingsOf);
   const patterns = [...new Set(patternsOf(select.from.flatMap(spellingsOf), names))];
-  const found = await seriesByPattern(patterns, select, new QueryRun(cluster, options));
+  const found = await Catalog.ask(cluster, options, (catalog) =>
+    catalog.types(patterns, choiceOf(bindClauses(select, options.now))),
+  );
   const choose = (path: PathText, patternsWith: (spelling: PathText) => readonly string[]): PathText => {
     const exists = (spelling: PathText) => patternsWith(spelling).some((one) => (found.get(one) ?? []).length > 0);
     return path.isTag !== true && path.text.includes('"') ? (spellingsOf(path).find(exists) ?? path) : path;

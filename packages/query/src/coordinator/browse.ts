@@ -5,9 +5,9 @@ import { plainNote } from "../note.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
 import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
+import { Catalog } from "./catalog.ts";
 import { noteNothing } from "./missing-paths.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
-import { tagKeysBelow } from "./tag-lists.ts";
 
 /** The path and filter of a SHOW or COUNT statement. */
 export interface Browsed {
@@ -48,7 +48,7 @@ async function checkKey(run: QueryRun, path: string, key: string, replies: reado
   const message = `no series has a tag ${key}`;
   if (requiresTagKey)
     throw new RingtideError("PROPERTY_INVALID", message, { details: { rule: "unknownTag", key } satisfies BrokenRule });
-  const isInPaths = (await tagKeysBelow(run, path)).has(key);
+  const isInPaths = (await new Catalog(run).tagKeys(path)).has(key);
   run.notes.push(
     plainNote(
       isInPaths

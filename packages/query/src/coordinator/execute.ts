@@ -3,7 +3,7 @@ import type { TimeRange } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { joinsRows } from "../expressions/operands.ts";
 import { isMeter } from "../held-model.ts";
-import type { ResultInput, ResultsMerge, Rows, RowsPlan, Source, Step } from "../model.ts";
+import type { ResultInput, ResultsMerge, Rows, RowsPlan, Source, Step, Streaming } from "../model.ts";
 import { distinctNotes } from "../note.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import {
@@ -36,7 +36,7 @@ import { regroupRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { coveredRange } from "../plan/held.ts";
-import { maxSeriesPerGroup, type Streaming, streamingOf } from "../plan/streaming.ts";
+import { maxSeriesPerGroup } from "../plan/streaming.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
@@ -53,9 +53,9 @@ import { addReferences, laterPointsReader } from "./references.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 
 /** True if the plan yields the tag sets that it reads, neither sorted nor through an outer query of SQL. */
-export function hasTagSets({ statement: { alignByTags }, plan: { merge, partitionKey } }: ResultInput): boolean {
+export function hasTagSets({ select, plan: { merge, partitionKey } }: ResultInput): boolean {
   return (
-    alignByTags !== undefined && (merge.by !== "results" || merge.names.of === "fields") && partitionKey !== undefined
+    select.shape === "sets" && (merge.by !== "results" || merge.names.of === "fields") && partitionKey !== undefined
   );
 }
 
@@ -135,11 +135,10 @@ export async function runPlan(
   observer: StepObserver,
   watched?: WatchedSteps,
 ): Promise<PlanRows> {
-  const { source, merge } = plan;
+  const { source, merge, streaming } = plan;
   const { budget, pacer, notes, findings } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
-  const streaming = streamingOf(plan);
   const replies = streaming && (await openFewColumns(query, plan, streaming));
   const streamed =
     streaming !== undefined && replies === undefined
@@ -188,12 +187,12 @@ async function runInputs(
   watched: WatchedSteps | undefined,
 ): Promise<PlanRows> {
   const results: Rows[] = [];
-  for (const { statement, plan } of merge.inputs) {
-    const rows = addWindowEnds(await runPlan(query, plan, observer, watched), statement, plan.source);
+  for (const { select, plan } of merge.inputs) {
+    const rows = addWindowEnds(await runPlan(query, plan, observer, watched), select, plan.source);
     // InfluxQL has resolved the names itself.
-    const hasNotes = merge.names.of !== "fields" && hasTagSets({ statement, plan });
+    const hasNotes = merge.names.of !== "fields" && hasTagSets({ select, plan });
     const context = { query, source: plan.source, found: [] };
-    results.push(hasNotes ? await observer.beforeStep(rows, { kind: "setNotes", statement }, context) : rows);
+    results.push(hasNotes ? await observer.beforeStep(rows, { kind: "setNotes", select }, context) : rows);
   }
   // The inputs read the same paths, and so repeat each other's notes.
   query.notes.push(...distinctNotes(query.notes.splice(0)));

@@ -15,11 +15,12 @@ import { type Note, plainNote, warningNote } from "../note.ts";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { timeRangesOf } from "../plan/time-ranges.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
+import { Catalog } from "./catalog.ts";
 import { requiredTagKeys, tagKeysIn } from "./deletion-keys.ts";
 import { batchRows } from "./keyed-rows.ts";
 import { closestName, hintOnKeys } from "./missing-paths.ts";
 import { closingBatches, plainFragment, QueryRun, showResult } from "./reply.ts";
-import { openTagLists, tagKeysBelow } from "./tag-lists.ts";
+import { openTagLists } from "./tag-lists.ts";
 
 /** Each group counts an equal share of this many devices. */
 const MAX_DEVICES = 100_000;
@@ -53,7 +54,7 @@ async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise
   const known = new Set<string>();
   for (const { text } of deletion.paths) {
     if (keys.every((key) => known.has(key))) return;
-    for (const key of await run.followUp((own) => tagKeysBelow(own, text))) known.add(key);
+    for (const key of await run.followUp((own) => new Catalog(own).tagKeys(text))) known.add(key);
   }
   for (const key of await requiredTagKeys(deletion, run.options.deadline.clock)) {
     // The list of keys has a limit, so it does not prove that a key is missing.

@@ -28,8 +28,8 @@ import { rowAt } from "../operators/picks.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { fillRules, isCount } from "../plan/clauses.ts";
 import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
-import { windowRows } from "../plan/plan.ts";
 import { findAgain } from "../plan/select.ts";
+import { windowRows } from "../plan/series.ts";
 import { ALL_TIMES, earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
 import { QueryRun } from "./reply.ts";
 

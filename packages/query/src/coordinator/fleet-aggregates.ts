@@ -33,6 +33,8 @@ import {
   type RowsPlan,
   type SetsOperation,
   type Source,
+  type Streaming,
+  type TagsStep,
   WHOLE,
 } from "../model.ts";
 import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.ts";
@@ -43,16 +45,17 @@ import { copyRounding } from "../operators/common-type.ts";
 import { computeColumns } from "../operators/compute.ts";
 import { convertToSeconds } from "../operators/held/seconds.ts";
 import { rowsPerBatch } from "../operators/merge.ts";
-import { inTagOrder, TagColumns, type TagsStep } from "../operators/tag-rows.ts";
+import { inTagOrder, TagColumns } from "../operators/tag-rows.ts";
 import { runsOf } from "../operators/time-windows.ts";
 import { type WindowGrid, windowsOrRange } from "../operators/window-grid.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems, findAgain } from "../plan/select.ts";
-import { maxColumnsOf, type Streaming } from "../plan/streaming.ts";
+import { maxColumnsOf } from "../plan/streaming.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { COLUMN_BYTES, checkFound, findSeries, type MatchedSeries, skipKey } from "../series.ts";
 import { type TagSet, valuesOfSet } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
+import { Catalog } from "./catalog.ts";
 import { readSets } from "./merge-sets.ts";
 import type { StepObserver } from "./observer.ts";
 import { plainFragment, type QueryRun } from "./reply.ts";
@@ -87,14 +90,7 @@ async function hasManySeries(
   streaming: Extract<Streaming, { of: "devices" }>,
 ): Promise<boolean> {
   const { patterns, pathTags, groups, items } = findAgain(plan.source, run.cluster);
-  const fragment = {
-    ...plainFragment(run, { patterns, range: NO_TIMES }, { kind: "raw", filter: "here", offset: 0, limit: 0 }),
-    byDevice: true,
-    streamsDevices: true,
-    pathTags,
-  };
-  const replies = await run.openSelect(new Map(groups.map((group) => [group, fragment])));
-  const samples = replies.flatMap(({ series }) => series);
+  const samples = await new Catalog(run).series(patterns, { groups, pathTags, range: NO_TIMES, onePerKind: true });
   const columnsPerSeries = streaming.compute.items.length - items.length + 1;
   return run.received.series * columnsPerSeries > maxColumnsOf(plan, streaming, samples, run.options);
 }
@@ -154,6 +150,7 @@ async function readLevels(
     source: { ...source, byDevice: true },
     merge: { by: "device", alwaysStreams: true },
     steps: [{ kind: "measurements", listsSeries: true, ordersByFrom: false }, compute],
+    streaming: undefined,
   });
   const levels = new LevelAggregation(query, windowsOrRange(source.windows, source.range), step, devices.columns);
   await levels.update(devices.batches);

@@ -1,12 +1,11 @@
 /* Explains why a path matches nothing, for SHOW, EXPLAIN DELETE and the notes of a SELECT. */
 
 import { editDistance, PathPattern, splitPath } from "@ringtide/common";
-import { valuesIn } from "@ringtide/tsfile";
 import type { Note } from "../note.ts";
-import { ALL_TIMES } from "../ranges.ts";
 import { computationIn } from "../series.ts";
-import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
-import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
+import { Catalog } from "./catalog.ts";
+import type { GroupReply, QueryRun } from "./reply.ts";
+import { MAX_NOTED_KEYS } from "./tag-lists.ts";
 
 /** How many series each group lists as candidates for a name that was not found. */
 const SERIES_A_GROUP = 512;
@@ -20,7 +19,7 @@ export function withShortPaths(note: string): string {
 
 /** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */
 export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly string[]): Promise<void> {
-  const hint = hintOnKeys(await tagKeysBelow(run, path), keys);
+  const hint = hintOnKeys(await new Catalog(run).tagKeys(path), keys);
   if (hint !== undefined) addNote(run, noMatch(`no series found below ${path}: ${hint}`));
 }
 
@@ -75,23 +74,7 @@ export async function noteOn(run: QueryRun, pattern: PathPattern): Promise<Note 
 /** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */
 function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[][]> {
   const above = exact.map((_, at) => exact.slice(0, exact.length - at).join("."));
-  return someSeries(run, above.length === 0 ? ["root"] : above, SERIES_A_GROUP);
-}
-
-/** Returns up to `limit` matching series of each group, split into nodes. */
-export async function someSeries(
-  run: QueryRun,
-  patterns: readonly string[],
-  limit: number,
-  groups = run.cluster.groupsOf([new PathPattern("root.**")]),
-): Promise<string[][]> {
-  const operation = { kind: "listSeries", limit } as const;
-  const replies = run.openAll([...new Set(groups)], plainFragment(run, { patterns, range: ALL_TIMES }, operation));
-  const paths: string[][] = [];
-  for (const reply of replies)
-    for await (const { columns } of reply.batches())
-      for (const path of columns[0] === undefined ? [] : valuesIn(columns[0])) paths.push(splitPath(String(path)));
-  return paths;
+  return new Catalog(run).someSeries(above.length === 0 ? ["root"] : above, SERIES_A_GROUP);
 }
 
 /** Counts the leading nodes in which the path matches the pattern. `**` ends the comparison. */

@@ -1,10 +1,9 @@
 import { batchesByPath, PathPattern, splitSeries } from "@ringtide/common";
-import { type Typed, typedAs } from "@ringtide/tsfile";
+import { MIN_TIME, type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
+import { QueryPacer } from "../budget.ts";
 import type { ResolvedSeries } from "../model.ts";
-import { groupsOf } from "../plan/select.ts";
-import { ALL_TIMES } from "../ranges.ts";
-import { plainFragment, QueryRun } from "./reply.ts";
+import { Catalog } from "./catalog.ts";
 
 /** A series under its real name, even if it was requested by alias. */
 export type NamedSeries = Typed & { readonly path: string; readonly measurement: string };
@@ -20,22 +19,10 @@ export async function findNamedSeries(
 ): Promise<ReadonlyMap<string, NamedSeries>> {
   const found = new Map<string, NamedSeries>();
   for (const patterns of batchesByPath(paths, PATHS_AT_ONCE, (path) => path)) {
-    const run = new QueryRun(cluster, options, false);
-    try {
-      const devices = patterns.map((path) => new PathPattern(splitSeries(path).device));
-      const names = plainFragment(
-        run,
-        { patterns, range: ALL_TIMES },
-        { kind: "raw", filter: "here", offset: 0, limit: 0 },
-      );
-      const asked = new Map(cluster.groupsOf(devices).map((group) => [group, { ...names, byDevice: true }]));
-      for (const { series } of await run.openSelect(asked))
-        for (const one of series)
-          for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
-            if (splitSeries(path).device === one.device) found.set(path, stored(one));
-    } finally {
-      await run.close();
-    }
+    const groups = cluster.groupsOf(patterns.map((path) => new PathPattern(splitSeries(path).device)));
+    for (const one of await Catalog.ask(cluster, options, (catalog) => catalog.series(patterns, { groups })))
+      for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
+        if (splitSeries(path).device === one.device) found.set(path, stored(one));
   }
   return found;
 }
@@ -49,23 +36,16 @@ export async function findMeasurements(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<ReadonlyMap<string, readonly NamedSeries[]>> {
-  const run = new QueryRun(cluster, options, false);
-  try {
-    const operation = { kind: "raw", filter: "here", offset: 0, limit: 0 } as const;
-    const names = plainFragment(run, { patterns, range: { from: ALL_TIMES.from, to: ALL_TIMES.from } }, operation);
-    const fragment = { ...names, byDevice: true, streamsDevices: true };
-    const replies = await run.openSelect(new Map(groupsOf(cluster, patterns).map((group) => [group, fragment])));
-    const found = new Map<string, Map<string, NamedSeries>>();
-    for (const one of replies.flatMap(({ series }) => series)) {
-      const series = stored(one);
-      const variants = found.get(one.measurement) ?? new Map<string, NamedSeries>();
-      found.set(one.measurement, variants.set(`${one.type} ${series.measurement}`, series));
-      if (run.pacer.isDue) await run.pacer.pace();
-    }
-    return new Map(Array.from(found, ([name, variants]) => [name, Array.from(variants.values())]));
-  } finally {
-    await run.close();
+  const lookup = { range: { from: MIN_TIME, to: MIN_TIME }, onePerKind: true };
+  const pacer = new QueryPacer(options.deadline.clock, options.signal);
+  const found = new Map<string, Map<string, NamedSeries>>();
+  for (const one of await Catalog.ask(cluster, options, (catalog) => catalog.series(patterns, lookup))) {
+    const series = stored(one);
+    const variants = found.get(one.measurement) ?? new Map<string, NamedSeries>();
+    found.set(one.measurement, variants.set(`${one.type} ${series.measurement}`, series));
+    if (pacer.isDue) await pacer.pace();
   }
+  return new Map(Array.from(found, ([name, variants]) => [name, Array.from(variants.values())]));
 }
 
 function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {

@@ -87,11 +87,11 @@ export function laterPointsReader(query: QueryRun, readGroups: ReadGroups): Read
   };
 }
 
-function planOfSeries(path: string, range: TimeRange, { cluster, options }: QueryRun): RowsPlan {
+function planOfSeries(path: string, range: TimeRange, run: QueryRun): RowsPlan {
   const { device, measurement } = splitSeries(path);
   const place = { offset: 0, length: 0 };
   const item = { expression: { kind: "series", path: { text: measurement, place } }, alias: undefined } as const;
-  const source = sourceOfDevices({ from: [{ text: device, place }], items: [item] }, cluster, options);
+  const source = sourceOfDevices([device], [item], run);
   return {
     source: { ...source, range, byDevice: false, keepsMissing: true },
     replicaSteps: [],

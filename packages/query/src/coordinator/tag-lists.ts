@@ -1,6 +1,5 @@
 import { PathPattern } from "@ringtide/common";
 import type { Expression } from "@ringtide/sql";
-import { valuesIn } from "@ringtide/tsfile";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
@@ -18,16 +17,11 @@ export function openTagLists(run: QueryRun, text: string, { key, tagCondition, l
   const patterns = path.endsWith(".**") ? [path] : [path, `${path}.**`];
   const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "listTags", key, limit });
   const groups = new Set(run.cluster.groupsOf(devicesBelow(path)));
-  return run.openAll([...groups], { ...fragment, pathTags: choiceByTags(tagCondition) });
+  return run.openAll([...groups], {
+    ...fragment,
+    pathTags: choiceByTags(tagCondition),
+  });
 }
 
 /** The most keys that each group lists for a note. */
 export const MAX_NOTED_KEYS = 1000;
-
-export async function tagKeysBelow(run: QueryRun, path: string): Promise<ReadonlySet<string>> {
-  const keys = new Set<string>();
-  for (const reply of openTagLists(run, path, { limit: MAX_NOTED_KEYS }))
-    for await (const { columns } of reply.batches())
-      for (const key of columns.flatMap((column) => valuesIn(column))) keys.add(String(key));
-  return keys;
-}

@@ -3,6 +3,7 @@
 import { nameOfNode, plainNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import { DEVICE_KEY, isAggregate, LEVEL_KEY, PATH_TAG } from "@ringtide/sql";
 import { DataType, typeName } from "@ringtide/tsfile";
+import { keyNamesOf } from "../bound-select.ts";
 import type { ResultInput, ResultNames, ResultsMerge, RowColumn, Rows } from "../model.ts";
 import { computationIn, sourceOfColumn } from "../series.ts";
 import { checkAlias } from "./columns.ts";
@@ -70,10 +71,10 @@ export function resolveColumns(results: readonly Rows[], merge: ResultsMerge): R
   return { columns, read, keys: resolver.keys };
 }
 
-function innerColumns({ columns }: Rows, { plan, statement }: ResultInput): readonly InnerColumn[] {
+function innerColumns({ columns }: Rows, { plan, select }: ResultInput): readonly InnerColumn[] {
   const keys = plan.partitionKey === "device" ? [DEVICE_KEY] : (plan.partitionKey ?? []);
-  const tags = statement.groupByTags ?? [];
-  const aliases = new Set(statement.items.map(({ alias }) => alias));
+  const tags = select.shape === "pivot" ? keyNamesOf(select) : [];
+  const aliases = new Set(select.items.map(({ alias }) => alias));
   const values = columns.map((column, at): InnerColumn => {
     const { name, type, item, isMissing = false, prefix = 0 } = column;
     const isKey = column.isPartitionKey ?? tags.includes(name);
@@ -123,8 +124,8 @@ function operandResolver(
   const find = (text: string): readonly OuterColumn[] => {
     const { input, item } = operands.get(text) ?? { input: 0, item: 0 };
     const ofInputs = inputs.map((all, at) => (at === (input ?? at) ? all.filter((one) => one.item === item) : []));
-    const { statement, shift, addsDevices } = merge.inputs[input ?? 0] as ResultInput;
-    const call = statement.items[item]?.expression;
+    const { select, shift, addsDevices } = merge.inputs[input ?? 0] as ResultInput;
+    const call = select.items[item]?.expression;
     // The step `zeroCounts` must not invent counts for a shifted period, which may lack some windows.
     const aggregate =
       shift === undefined && call?.kind === "call" && isAggregate(call.function) ? call.function : undefined;

@@ -2,7 +2,7 @@
  * Decides whether an integer that a shared column has rounded changes the result. It does if the result shows it, or if
  * a step needs its last digits. A count, or a comparison with a different number, is the same either way.
  */
-import { type Call, type Expression, entryOf, type FunctionName, type SelectStatement } from "@ringtide/sql";
+import { type Call, type Expression, entryOf, type FunctionName, type SelectClauses } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, valueAt } from "@ringtide/tsfile";
 import { programFor } from "../expressions/bind.ts";
 import type { ProgramRun } from "../expressions/bound.ts";
@@ -91,7 +91,7 @@ export function watchStepInput(rows: Rows, step: Step, run: RoundingContext): Ro
 }
 
 /** Reports the rounded integers in a result, except where the statement asks for a DOUBLE. */
-export function watchResult(rows: Rows, { items }: SelectStatement, run: RoundingContext): Rows {
+export function watchResult(rows: Rows, { items }: SelectClauses, run: RoundingContext): Rows {
   const shown = [...new Set(rows.columns.map(({ item }) => item))].filter((item) => {
     const expression = items[item]?.expression;
     return expression?.kind !== "call" || !ignoresDigits(expression);

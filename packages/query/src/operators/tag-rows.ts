@@ -13,7 +13,7 @@ import {
 import type { DialectRules, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
-import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { type PlannedItem, type RowColumn, type Rows, type TagsStep, WHOLE } from "../model.ts";
 import { plainNote } from "../note.ts";
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
@@ -21,8 +21,6 @@ import { checkAlias } from "./columns.ts";
 import { recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
-
-export type TagsStep = Extract<Step, { kind: "tags" }>;
 
 const JOINT_FILTER =
   "the condition on values must hold for all its devices at the same time: to filter each device by its own rows, put the devices in FROM and name only measurements";

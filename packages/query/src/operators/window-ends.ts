@@ -1,6 +1,7 @@
 import { firstWhere } from "@ringtide/common";
-import type { SelectItem, SelectStatement } from "@ringtide/sql";
+import type { SelectItem } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, emptyColumn, timeAt } from "@ringtide/tsfile";
+import type { BoundSelect } from "../bound-select.ts";
 import type { WindowEnds } from "../expressions/bound.ts";
 import { type RowColumn, type Rows, type Source, WHOLE } from "../model.ts";
 import { withColumns } from "../partitions.ts";
@@ -13,16 +14,16 @@ function isWindowEnd({ expression }: SelectItem): boolean {
 }
 
 /** Removes `__endTime` before planning, because the end of a time window is known without reading rows. */
-export function withoutWindowEnds(statement: SelectStatement): SelectStatement {
-  const { groupBy, groupByClock, groupByRows, items } = statement;
-  if ((groupBy ?? groupByClock) === undefined || groupByRows !== undefined) return statement;
-  return { ...statement, items: items.filter((item) => !isWindowEnd(item)) };
+export function withoutWindowEnds(select: BoundSelect): BoundSelect {
+  const { timeWindows, groupByRows, items } = select;
+  if (timeWindows === undefined || groupByRows !== undefined) return select;
+  return { ...select, items: items.filter((item) => !isWindowEnd(item)) };
 }
 
 /** Adds the last timestamp of each time window wherever SELECT has `__endTime`. */
 export function addWindowEnds(
   rows: Rows,
-  { items, groupByRows }: SelectStatement,
+  { items, groupByRows }: BoundSelect,
   { windows }: Pick<Source, "windows">,
 ): Rows {
   if (windows === undefined || groupByRows !== undefined || rows.foundNothing === true || !items.some(isWindowEnd))

@@ -6,32 +6,42 @@ import {
   type FillItem,
   monthAdder,
   type OrderItem,
-  type SelectStatement,
+  type SelectItem,
 } from "@ringtide/sql";
 import { SeriesType } from "@ringtide/tsfile";
-import type { QueryOptions } from "../api.ts";
-import { type LimitStep, type PlannedColumn, type PlannedKey, type Source, type Step, WHOLE } from "../model.ts";
+import type { QueryOptions, ResultSet } from "../api.ts";
+import type { BoundSelect } from "../bound-select.ts";
+import {
+  type FillStep,
+  type LimitPartitionsStep,
+  type LimitStep,
+  type PartitionKey,
+  type PlannedColumn,
+  type PlannedKey,
+  type Step,
+  WHOLE,
+} from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
 import type { PlannedItems } from "./items.ts";
 import { keyNamedBy } from "./keys.ts";
 
 /** The columns that WITHOUT NULL and ORDER BY refer to. */
-interface RowClauses {
+export interface RowClauses {
   readonly nullColumns: readonly PlannedColumn[] | undefined;
   readonly keys: readonly PlannedKey[];
 }
 
 /** Resolves the items that the clauses refer to, and adds those that are not selected to `items` as hidden ones. */
-export function rowClauses(statement: SelectStatement, items: PlannedItems): RowClauses {
-  const { withoutNull, orderBy = [] } = statement;
+export function rowClauses(select: BoundSelect, items: PlannedItems): RowClauses {
+  const { withoutNull, orderBy = [] } = select;
   const columnOf = (expression: Expression): PlannedColumn => {
     const text = expression.kind === "series" ? expression.path.text : "";
-    const named = statement.items.findIndex(({ alias }) => alias !== undefined && alias === text);
+    const named = select.items.findIndex(({ alias }) => alias !== undefined && alias === text);
     return { item: named >= 0 ? named : items.numberOf(expression), text };
   };
   const byOf = ({ expression }: OrderItem): PlannedKey["by"] => {
     if (expression.kind === "time") return "time";
-    const name = keyNamedBy(expression, statement);
+    const name = keyNamedBy(expression, select);
     return name === undefined ? columnOf(expression) : { name };
   };
   const columns = withoutNull?.columns.map(({ expression }) => pathColumn(expression) ?? columnOf(expression)) ?? [];
@@ -48,56 +58,84 @@ function pathColumn(expression: Expression): PlannedColumn | undefined {
   return text.startsWith("root.") ? { item: WHOLE, text } : undefined;
 }
 
-/** The properties of the rows that affect the steps. */
-interface Rows {
-  readonly source: Pick<Source, "byDevice" | "rules" | "ordersByFrom">;
-  readonly hasTime: boolean;
-  /** True for raw rows, each of which must have at least one non-null result column. */
-  readonly isPlain: boolean;
-  /** True if a device may have several rows with one time. */
-  readonly repeatsTimes?: boolean;
-  /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
-  readonly ofWindows: readonly Step[] | undefined;
+/** How the clauses differ between columns, devices, tag sets and the rows of inner queries. */
+export interface ClauseRules {
+  /** What SLIMIT and SOFFSET count. Undefined if another step applies them. */
+  readonly slimit:
+    | { readonly counts: "columns"; readonly needsValue: boolean }
+    | ({ readonly counts: "partitions" } & Pick<LimitPartitionsStep, "counted" | "descending">)
+    | undefined;
+  readonly fill: Omit<FillStep, "kind" | "items">;
+  /** The items that are keys of value groups. SLIMIT does not count them, and they do not keep a row of nulls. */
+  readonly keyItems: readonly number[];
+  /** The steps that give the partitions their final form and direction. */
+  readonly arrangement: readonly Step[];
+  /** Empty if the rows are in order already. */
+  readonly sortKeys: readonly PlannedKey[];
+  /** The columns that identify a partition, which a sort needs in the rows. */
+  readonly partitionKey: PartitionKey | undefined;
+  /** True if LIMIT and OFFSET count in each partition. */
+  readonly limitsEach: boolean;
 }
 
-/** Returns the steps for SLIMIT, FILL, WITHOUT NULL, ORDER BY and LIMIT, which always run in this order. */
-export function clauseSteps(
-  statement: SelectStatement,
-  { nullColumns, keys }: RowClauses,
-  rows: Rows,
+/** Returns the steps for SLIMIT, FILL, WITHOUT NULL, ORDER BY and LIMIT. No other code decides their order. */
+export function clauseSteps(select: BoundSelect, { nullColumns }: RowClauses, rules: ClauseRules): readonly Step[] {
+  const { items, fill, withoutNull, offset, limit } = select;
+  const { keyItems, sortKeys, partitionKey } = rules;
+  const steps: Step[] = [...slimitSteps(select, rules)];
+  if (fill.length > 0) steps.push({ kind: "fill", items: fill, ...rules.fill });
+  if (withoutNull !== undefined) {
+    const { quantifier } = withoutNull;
+    const skipsKeys = quantifier === "all" && keyItems.length > 0 && keyItems.length < items.length;
+    steps.push({ kind: "withoutNull", quantifier, items: nullColumns, ...(skipsKeys && { keyItems }) });
+  }
+  steps.push(...rules.arrangement);
+  if (sortKeys.length > 0) {
+    if (partitionKey !== undefined) steps.push({ kind: "keyColumns", key: partitionKey });
+    steps.push({ kind: "sort", keys: sortKeys, maxRows: maxRowsOf(select) });
+  }
+  if (offset === 0 && limit === undefined) return steps;
+  const isSingle = partitionKey?.length === 0;
+  return [
+    ...steps,
+    rules.limitsEach ? { kind: "limitEach", offset, limit, isSingle } : { kind: "limit", offset, limit },
+  ];
+}
+
+export function slimitSteps(
+  { columnLimit: limit, columnOffset: offset = 0 }: BoundSelect,
+  { slimit, sortKeys, keyItems }: Pick<ClauseRules, "slimit" | "sortKeys" | "keyItems">,
 ): readonly Step[] {
-  const { items, fill, descending, withoutNull, columnLimit, columnOffset = 0, offset, limit } = statement;
-  const steps: Step[] = [];
-  // The rows of a subquery may arrive in any order.
-  const sorted = statement.subquery === undefined ? keysToSort(keys, rows) : keys;
-  if (columnLimit !== undefined || columnOffset > 0) {
-    const sortedBy = sorted.flatMap(({ by }) => (typeof by === "object" && "item" in by ? [by.item] : []));
-    steps.push({ kind: "choose", offset: columnOffset, limit: columnLimit, needsValue: rows.isPlain, sortedBy });
-  }
-  if (fill.length > 0) {
-    const counts = items.flatMap(({ expression }, item) => (isCount(expression) ? [item] : []));
-    steps.push({
-      kind: "fill",
-      items: fill,
-      unfilled: counts,
-      descending,
-      windowSteps: rows.ofWindows,
-      definesMissing: false,
-    });
-  }
-  if (withoutNull !== undefined)
-    steps.push({ kind: "withoutNull", quantifier: withoutNull.quantifier, items: nullColumns });
-  if (sorted.length > 0 && rows.source.byDevice) steps.push({ kind: "keyColumns", key: "device" });
-  if (sorted.length > 0)
-    steps.push({ kind: "sort", keys: sorted, maxRows: limit === undefined ? undefined : offset + limit });
-  return [...steps, ...limited(offset, limit)];
+  if (slimit === undefined || (offset === 0 && limit === undefined)) return [];
+  if (slimit.counts === "partitions")
+    return [{ kind: "limitPartitions", offset, limit, counted: slimit.counted, descending: slimit.descending }];
+  const sortedBy = sortKeys.flatMap(({ by }) => (typeof by === "object" && "item" in by ? [by.item] : []));
+  return [{ kind: "choose", offset, limit, needsValue: slimit.needsValue, sortedBy, keyItems }];
 }
 
-/** True if any input row may end up among the first result rows, so that LIMIT cannot be pushed down. */
-export function needsAllRows(statement: SelectStatement, { keys }: RowClauses, rows: Rows): boolean {
-  const { withoutNull, columnLimit, columnOffset } = statement;
-  const sorts = keysToSort(keys, rows).length > 0;
-  return withoutNull !== undefined || columnLimit !== undefined || columnOffset !== undefined || sorts;
+/** Returns the step that removes the hidden columns, if the steps that compute the result have any. */
+export function hideSteps(steps: readonly Step[]): readonly Step[] {
+  const hides = steps.some(
+    (step) =>
+      (step.kind === "compute" && step.items.some(({ isHidden }) => isHidden)) ||
+      (step.kind === "choose" && step.sortedBy.length > 0),
+  );
+  return hides ? [{ kind: "hide" }] : [];
+}
+
+/** The number of rows up to the end of LIMIT. */
+export function maxRowsOf({ offset, limit }: Pick<BoundSelect, "offset" | "limit">): number | undefined {
+  return limit === undefined ? undefined : offset + limit;
+}
+
+/** Returns the positions of the items whose expressions pass the test. */
+export function itemsWhere(items: readonly SelectItem[], test: (expression: Expression) => boolean): number[] {
+  return items.flatMap(({ expression }, item) => (test(expression) ? [item] : []));
+}
+
+export function resultOperation(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {
+  if (hasWindows) return isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME";
+  return isAggregated ? "AGGREGATION" : isFilled ? "FILL" : "QUERY";
 }
 
 export function isCount(expression: Expression | undefined): boolean {
@@ -106,20 +144,6 @@ export function isCount(expression: Expression | undefined): boolean {
 
 export function limited(offset: number, limit: number | undefined): readonly LimitStep[] {
   return offset === 0 && limit === undefined ? [] : [{ kind: "limit", offset, limit }];
-}
-
-/** Returns the sort keys, or none if the rows already arrive in that order. */
-function keysToSort(keys: readonly PlannedKey[], { source, hasTime, repeatsTimes }: Rows): readonly PlannedKey[] {
-  const some = hasTime ? keys : keys.filter(({ by }) => by !== "time");
-  const [first, second] = some;
-  if (first === undefined) return [];
-  if (repeatsTimes === true && second !== undefined) return some;
-  const { byDevice, rules, ordersByFrom } = source;
-  // There is one row per timestamp, or one per timestamp and device.
-  if (first.by === "time") return byDevice && (rules.mixesDevices || second !== undefined) ? some : [];
-  const isByDevice = typeof first.by === "object" && "name" in first.by;
-  const isInOrder = isByDevice && !first.descending && !ordersByFrom && (second === undefined || second.by === "time");
-  return isInOrder ? [] : some;
 }
 
 const DAY_MS = 86_400_000n;

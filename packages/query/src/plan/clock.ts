@@ -19,10 +19,12 @@ import { calendarReach, MAX_CALENDAR_WINDOWS, MAX_WINDOWS, RegularSteps, type Wi
 const WEEK_MS = 604_800_000n;
 /** A longer range is not searched for clock changes, and its windows are listed. */
 const MAX_SEARCHED_WEEKS = 100_000n;
-const TOO_MANY_WINDOWS = "GROUP BY time() has more than";
 
-export function isTooManyWindows(error: unknown): boolean {
-  return error instanceof RingtideError && error.message.startsWith(TOO_MANY_WINDOWS);
+/** The binder may answer this error by ending the windows at the last point. */
+export class TooManyWindows extends RingtideError {
+  constructor(message: string) {
+    super("QUERY_TOO_LARGE", message);
+  }
 }
 
 /** The boundaries of adjacent windows. */
@@ -55,9 +57,8 @@ export function clockWindows(clock: GroupByClock, range: TimeRange, options: Win
   const zone = clock.zone ?? options.zone;
   const tooMany = (limit: number, kind: string) => {
     const [from, to] = [range.from, range.to].map((time) => formatTimestamp(time, options.precision, zone));
-    return new RingtideError(
-      "QUERY_TOO_LARGE",
-      `${TOO_MANY_WINDOWS} ${limit} ${kind} from ${from} to ${to}: use a longer interval, or narrow the range with WHERE time >= … AND time < …`,
+    return new TooManyWindows(
+      `GROUP BY time() has more than ${limit} ${kind} from ${from} to ${to}: use a longer interval, or narrow the range with WHERE time >= … AND time < …`,
     );
   };
   const { months, ticks: interval } = clock.interval;

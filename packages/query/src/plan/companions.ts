@@ -8,17 +8,17 @@ import {
   type Expression,
   expressionsOf,
   isGroupKey,
+  type SelectClauses,
   type SelectItem,
-  type SelectStatement,
   seriesIn,
 } from "@ringtide/sql";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { Source } from "../model.ts";
 
-/** Sets `PathTags.companions`. The WHERE of `statement` has only the time range, and `read` has the source's items. */
-export function withCompanions(source: Source, statement: SelectStatement, read: readonly SelectItem[]): Source {
+/** Sets `PathTags.companions`. `select` has no WHERE, and `read` has the source's items. */
+export function withCompanions(source: Source, select: SelectClauses, read: readonly SelectItem[]): Source {
   if (source.pathTags === undefined) return source;
-  const subjects = new Set(expressionsOf(statement).flatMap(subjectsOf));
+  const subjects = new Set(expressionsOf(select).flatMap(subjectsOf));
   const names = new Set(read.flatMap(({ expression }) => measurementsIn(expression)));
   const companions = Array.from(names).filter((name) => !subjects.has(name) && !hasWildcard(name));
   if (subjects.size === 0 || companions.length === 0) return source;

@@ -19,12 +19,11 @@ import {
   type PathText,
   readsPoints,
   type SelectItem,
-  type SelectStatement,
   seriesIn,
-  singleTime,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
+import { type BoundSelect, columnLevelsOf, overRange, readsResults, seriesInputOf } from "../bound-select.ts";
 import {
   followsFirstSeries,
   isHeldAggregate,
@@ -42,18 +41,18 @@ import type { HoldStep, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { withCompanions } from "./companions.ts";
-import { changesContinuously, isTimeTest, timelineRules } from "./cuts.ts";
-import { checkRowByRow, withinRange } from "./range.ts";
-import { semantic, timeRangeOf } from "./select.ts";
+import { changesContinuously, timelineRules } from "./cuts.ts";
+import { checkRowByRow, rangeOf } from "./range.ts";
+import { semantic } from "./select.ts";
 
-export function usesHeldValues(statement: SelectStatement): boolean {
-  return expressionsOf(statement).some(hasHeldValues) || hasEpisodes(statement) || groupsByStoredSeries(statement);
+export function usesHeldValues(select: BoundSelect): boolean {
+  return expressionsOf(select).some(hasHeldValues) || hasEpisodes(select) || groupsByStoredSeries(select);
 }
 
 /** The rows of a subquery are complete, so a null in them is a value of its own. DISTINCT compares rows as they are. */
-function groupsByStoredSeries({ items, subquery }: SelectStatement): boolean {
-  if (subquery !== undefined) return false;
-  return items.some(
+function groupsByStoredSeries(select: BoundSelect): boolean {
+  if (readsResults(select)) return false;
+  return select.items.some(
     ({ expression }) => isGroupKey(expression) && expression.typed === "GROUP BY" && seriesIn(expression).length > 0,
   );
 }
@@ -71,10 +70,10 @@ function hasHeldValues(expression: Expression): boolean {
   );
 }
 
-/** What both planners add for held values. The constructor throws SQL_SEMANTIC or UNSUPPORTED. */
+/** What the planners add for held values. The constructor throws SQL_SEMANTIC or UNSUPPORTED. */
 export class HeldPlanner {
-  /** Its WHERE has only the time range, because a point holds whether or not its own row passes the filter. */
-  readonly statement: SelectStatement;
+  /** It has only the time range of WHERE, because a point holds whether or not its own row passes the filter. */
+  readonly select: BoundSelect;
   /** The rest of WHERE, which filters the rows of held values. */
   readonly where: Expression | undefined;
   readonly isOnReplicas: boolean;
@@ -87,46 +86,48 @@ export class HeldPlanner {
   readonly #holdsKeys: boolean;
 
   /** Returns undefined if the statement has no held values. */
-  static of(statement: SelectStatement, options: QueryOptions): HeldPlanner | undefined {
-    return usesHeldValues(statement) ? new HeldPlanner(statement, options) : undefined;
+  static of(select: BoundSelect, options: QueryOptions): HeldPlanner | undefined {
+    return usesHeldValues(select) ? new HeldPlanner(select, options) : undefined;
   }
 
-  private constructor(statement: SelectStatement, { now, precision, computesHere }: QueryOptions) {
-    const calls = expressionsOf(statement).map(withHeldSeries).flatMap(callsIn);
+  private constructor(select: BoundSelect, { now, precision, computesHere }: QueryOptions) {
+    const calls = expressionsOf(select).map(withHeldSeries).flatMap(callsIn);
     const aggregates = calls.filter((call) => isAggregate(call.function) && !isGroupKey(call));
     const keys = calls.filter(isGroupKey);
     const held = aggregates.filter(isHeldAggregate);
-    checkAggregates(statement, aggregates);
-    const needsIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
-    if (statement.subquery !== undefined && !hasEpisodes(statement)) checkKeysOfSubquery(keys, aggregates);
+    checkAggregates(select, aggregates);
+    const needsIntervals = hasEpisodes(select) || (held.length > 0 && select.groupByRows === undefined);
+    if (readsResults(select) && !hasEpisodes(select)) checkKeysOfSubquery(keys, aggregates);
     // Like the time-weighted aggregates, areas need keys that hold. Alone, they cannot move the rows of other aggregates.
     const hasOnlyAreas =
       aggregates.length > 0 && aggregates.every((call) => call.function === "integral" && canReadIntervals(call));
-    this.#holdsKeys = needsIntervals || hasOnlyAreas || groupsByStoredSeries(statement);
-    const where = conditionOf(statement, aggregates, this.#holdsKeys ? keys : []);
+    this.#holdsKeys = needsIntervals || hasOnlyAreas || groupsByStoredSeries(select);
+    const where = conditionOf(select, aggregates, this.#holdsKeys ? keys : []);
     const conditions = [
       ...keys.map((key) => (this.#holdsKeys ? withAllSeriesHeld(key) : key)),
       ...(where ? [where] : []),
     ];
     const overTime = aggregates.filter(canReadIntervals);
-    const hasIntervals = needsIntervals || (overTime.length > 0 && allowsIntervals(statement, aggregates, conditions));
+    const hasIntervals = needsIntervals || (overTime.length > 0 && allowsIntervals(select, aggregates, conditions));
     const tested = [...held, ...overTime.flatMap(valuesOf), ...conditions];
-    this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
+    this.select = overRange(select, rangeOf(select, now));
     this.where = where && withFixedTimes(where, now);
-    this.#references = referencesOf(statement);
+    this.#references = referencesOf(select);
     this.samplesReferences =
       this.#references.length > 0 &&
-      !usesHeldValues(this.statement) &&
+      !usesHeldValues(this.select) &&
       seriesIn(where).every(({ holding, isReference }) => holding === undefined || isReference);
     this.isOnReplicas =
       computesHere !== true &&
+      !readsResults(select) &&
       this.#references.length === 0 &&
       keys.length === 0 &&
-      suitsReplicas(statement, aggregates, where);
+      suitsReplicas(select, aggregates, where);
     this.rules = timelineRules(tested, hasIntervals, now);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
-    if (!this.isOnReplicas && statement.groupByTags !== undefined && seriesIn(where).length > 0)
+    const isPivot = select.shape === "pivot" && !readsResults(select);
+    if (!this.isOnReplicas && isPivot && seriesIn(where).length > 0)
       throw semantic("GROUP BY TAGS cannot filter these aggregates by held values: use ALIGN BY TAGS");
   }
 
@@ -139,12 +140,13 @@ export class HeldPlanner {
     if (expression.kind !== "call") return expression;
     if (!aggregatesLocfOverTime(expression))
       return { ...expression, inputs: expression.inputs.map((input) => this.#withLocfOverTime(input)) };
-    const { groupByLevels, groupByRows } = this.statement;
+    const { groupByRows } = this.select;
+    const hasLevels = columnLevelsOf(this.select) !== undefined;
     const readsIntervals = this.rules.hasIntervals && canReadIntervals(expression);
-    const call = readsIntervals ? withHeldIntervals(expression, groupByLevels !== undefined) : expression;
+    const call = readsIntervals ? withHeldIntervals(expression, hasLevels) : expression;
     if (call.function !== "integral") return call;
     // The rows of other groups lie between those of a group, so steps from row to row would span them.
-    if (!readsIntervals && groupByRows === undefined && hasValueGroups(this.statement))
+    if (!readsIntervals && groupByRows === undefined && hasValueGroups(this.select))
       throw semantic("integral needs keys and a condition that hold between points: put their series in locf");
     if (!canReadIntervals(expression)) return call;
     const parameters = new Map(call.parameters).set(INTEGRAL_RULE, readsIntervals ? "intervals" : "steps");
@@ -153,17 +155,16 @@ export class HeldPlanner {
 
   /** Adds what the replicas must do. `read` has the items of the source. */
   completeSource(source: Source, read: readonly SelectItem[]): Source {
-    if (!this.isOnReplicas) return withCompanions(source, this.statement, read);
+    if (!this.isOnReplicas) return withCompanions(source, this.select, read);
     const inputs = new Map<number, Expression>();
     for (const [item, { expression }] of read.entries())
       if (expression.kind === "call" && isHeldAggregate(expression))
         inputs.set(item, withFixedTimes(withMeasurements(expression.inputs[0] as Expression), this.rules.now));
     const held = { ...this.rules, where: this.where, inputs };
-    if (!isOneDevice(this.statement) || filtersDevices(this.statement)) return { ...source, held };
+    if (!isOneDevice(this.select) || filtersDevices(this.select)) return { ...source, held };
     // The series of the filter are resolved like those of a predicate, so that a misspelled name is an error.
-    const paths = Array.from(
-      new Set(seriesIn(this.where).map(({ text }) => `${this.statement.from[0]?.text}.${text}`)),
-    );
+    const [device] = seriesInputOf(this.select).from;
+    const paths = Array.from(new Set(seriesIn(this.where).map(({ text }) => `${device}.${text}`)));
     const filterPatterns = paths.filter((path) => !source.patterns.includes(path));
     return { ...source, held, filterPatterns, compared: paths.map((path) => [path]) };
   }
@@ -191,7 +192,8 @@ export class HeldPlanner {
   /** The steps that directly follow the aggregates. */
   secondsSteps({ range, windows }: Pick<Source, "range" | "windows">): Step[] {
     if (!this.#aggregates.some((call) => ["rate", "duration", "duration_if"].includes(call.function))) return [];
-    const past = this.statement.rateRange ?? intersectRanges(range, { from: MIN_TIME, to: this.rules.now - 1n });
+    const past =
+      this.select.parameters.rateRange ?? intersectRanges(range, { from: MIN_TIME, to: this.rules.now - 1n });
     return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
   }
 }
@@ -199,12 +201,12 @@ export class HeldPlanner {
 /** Each is read by a request of its own, and copies the rows once more. */
 const MAX_REFERENCES = 16;
 
-function referencesOf(statement: SelectStatement): readonly string[] {
-  const all = expressionsOf(statement).flatMap(seriesIn);
+function referencesOf(select: BoundSelect): readonly string[] {
+  const all = expressionsOf(select).flatMap(seriesIn);
   const paths = [...new Set(all.filter(({ isReference }) => isReference).map(({ text }) => text))];
   if (paths.length > MAX_REFERENCES)
     throw semantic(`a query can have at most ${MAX_REFERENCES} reference series: use several queries`);
-  const selected = statement.items.flatMap(({ expression }) => seriesIn(expression));
+  const selected = select.items.flatMap(({ expression }) => seriesIn(expression));
   if (paths.length > 0 && selected.every(({ isReference, isTag }) => isReference ?? isTag))
     throw semantic(
       `the reference series ${paths[0]} must be read together with a measurement of the devices: select one, or put its own device in FROM`,
@@ -234,11 +236,11 @@ function canReadIntervals(call: Call): boolean {
  * intervals would change one of its other results. `conditions` has the keys and the filter.
  */
 function allowsIntervals(
-  { groupByRows, where }: SelectStatement,
+  { groupByRows, isSingleTime }: BoundSelect,
   aggregates: readonly Call[],
   conditions: readonly Expression[],
 ): boolean {
-  if (groupByRows !== undefined || singleTime(where) !== undefined) return false;
+  if (groupByRows !== undefined || isSingleTime) return false;
   if (conditions.some(readsPoints) || conditions.some(changesContinuously)) return false;
   return !aggregates
     .flatMap(callsIn)
@@ -258,7 +260,7 @@ function checkKeysOfSubquery(keys: readonly Call[], aggregates: readonly Call[])
   throw semantic(`${held.function} needs a key that holds between rows: write locf(${key}) instead of ${key}`);
 }
 
-function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly Call[]): void {
+function checkAggregates({ groupByRows }: BoundSelect, aggregates: readonly Call[]): void {
   const held = aggregates.filter(isHeldAggregate);
   const ofTime = held.find((call) => call.function !== "increase");
   const isByEpisode = groupByRows?.windows.kind === "episode";
@@ -272,14 +274,14 @@ function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly 
     throw semantic(`${ofRows.function} of an expression cannot be combined with ${ofIntervals}: use two queries`);
 }
 
-/** Returns the part of WHERE that the time range does not express, with its held series. */
+/** Returns WHERE with its held series. */
 function conditionOf(
-  statement: SelectStatement,
+  select: BoundSelect,
   aggregates: readonly Call[],
   heldKeys: readonly Call[],
 ): Expression | undefined {
-  const { where } = statement;
-  const parts = where === undefined ? [] : conjunctsOf(where).filter((part) => !isTimeBound(part));
+  const { where } = select;
+  const parts = where === undefined ? [] : conjunctsOf(where);
   if (parts[0] === undefined) return undefined;
   const condition = withHeldSeries(parts.length === 1 ? parts[0] : callOf("and", parts));
   checkRowByRow(condition);
@@ -308,9 +310,9 @@ function conditionOf(
     return holding === undefined ? path : { holding, ...path };
   });
   const integrals = aggregates.filter((call) => call.function === "integral" && canReadIntervals(call));
-  const weighted = held.length + (statement.groupByRows === undefined ? integrals.length : 0);
+  const weighted = held.length + (select.groupByRows === undefined ? integrals.length : 0);
   // With other aggregates, this would silently change which points they count.
-  if (hasEpisodes(statement) || (weighted > 0 && weighted === aggregates.length)) return withAllSeriesHeld(withKeys);
+  if (hasEpisodes(select) || (weighted > 0 && weighted === aggregates.length)) return withAllSeriesHeld(withKeys);
   const text = ofPoints.find((path) => !holdings.has(path.text))?.text;
   if (held[0] === undefined || text === undefined) return withKeys;
   throw semantic(
@@ -324,17 +326,10 @@ function conjunctsOf(condition: Expression): readonly Expression[] {
     : [condition];
 }
 
-function isTimeBound(condition: Expression): boolean {
-  return condition.kind === "call" && isTimeTest(condition) && ["<", "<=", "=", ">=", ">"].includes(condition.function);
-}
-
-function suitsReplicas(
-  statement: SelectStatement,
-  aggregates: readonly Call[],
-  where: Expression | undefined,
-): boolean {
-  const { groupByRows, groupByLevels, alignByTags, items } = statement;
-  if (aggregates.length === 0 || groupByRows !== undefined || alignByTags?.subqueries !== undefined) return false;
+function suitsReplicas(select: BoundSelect, aggregates: readonly Call[], where: Expression | undefined): boolean {
+  const { groupByRows, items, shape } = select;
+  if (aggregates.length === 0 || groupByRows !== undefined || select.input.of === "fields") return false;
+  const hasLevels = columnLevelsOf(select) !== undefined;
   const filtered = seriesIn(where);
   if (filtered.some(({ holding }) => holding?.kind === "defect")) return false;
   if (filtered.length > 0) {
@@ -345,10 +340,10 @@ function suitsReplicas(
     )
       return false;
     // Otherwise the condition must be true for all devices at the same time, including those that `*` finds below one.
-    const isAlone = isOneDevice(statement) && groupByLevels === undefined && selected.every(isSingleName);
-    if (!isAlone && !filtersDevices(statement)) return false;
+    const isAlone = isOneDevice(select) && !hasLevels && selected.every(isSingleName);
+    if (!isAlone && !filtersDevices(select)) return false;
   }
-  const combinesSeries = groupByLevels !== undefined || alignByTags !== undefined;
+  const combinesSeries = hasLevels || shape === "sets";
   return aggregates.every((call) => {
     const {
       function: name,
@@ -360,12 +355,13 @@ function suitsReplicas(
   });
 }
 
-function isOneDevice({ from }: SelectStatement): boolean {
-  return from.length === 1 && !hasWildcard(from[0]?.text ?? "");
+function isOneDevice(select: BoundSelect): boolean {
+  const { from } = seriesInputOf(select);
+  return from.length === 1 && !hasWildcard(from[0] ?? "");
 }
 
-export function filtersDevices({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
-  return alignByDevice || alignByTags !== undefined || groupByTags !== undefined;
+export function filtersDevices({ shape }: BoundSelect): boolean {
+  return shape !== "columns";
 }
 
 function withMeasurements(argument: Expression): Expression {

@@ -7,7 +7,6 @@ import {
   entryOf,
   expressionsOf,
   type FunctionName,
-  hasLagOfPoints,
   hasValueGroups,
   isAggregate,
   isChoice,
@@ -15,25 +14,24 @@ import {
   mapExpressions,
   type OrderItem,
   PATH_TAG,
-  type SelectStatement,
+  type SelectClauses,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
-import { OWN_RULES } from "../api.ts";
+import { type BoundSelect, isPartitionedByDevice, keyNamesOf, partitionLevelsOf, subqueryOf } from "../bound-select.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
 import { integratesIntervals, isMeter } from "../held-model.ts";
 import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
 import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/result-columns.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { clauseSteps, hideSteps, isCount, itemsWhere, maxRowsOf, resultOperation, slimitSteps } from "./clauses.ts";
 import { usesHeldValues } from "./held.ts";
-import { keyNamesOf, withDeviceKey } from "./keys.ts";
-import { planOf } from "./plan.ts";
-import { semantic } from "./select.ts";
-import type { PlanContext } from "./sets.ts";
+import { type PlanContext, semantic } from "./select.ts";
+import { type PlannedValues, planValues } from "./values.ts";
 
 /*
- * Plans a query over the results of other queries. It is planned like an ALIGN BY DEVICE for which replicas send only raw
- * rows, and then gets those results as its input. Its partitions take the place of the devices.
+ * Plans a query over the results of other queries. Its values are planned like those of an ALIGN BY DEVICE for which
+ * replicas send only raw rows. Its partitions take the place of the devices.
  */
 
 const NOWHERE = { offset: 0, length: 0 };
@@ -79,20 +77,20 @@ const NEEDS_TIME: ReadonlySet<FunctionName> = new Set([
   "non_negative_derivative",
 ]);
 
-export function callsOf(select: SelectStatement): readonly Call[] {
+export function callsOf(select: SelectClauses): readonly Call[] {
   return expressionsOf(select).flatMap(callsIn);
 }
 
-export function aggregatesOf(select: SelectStatement): readonly Call[] {
+export function aggregatesOf(select: SelectClauses): readonly Call[] {
   return callsOf(select).filter((call) => isAggregate(call.function));
 }
 
-function hasWindows({ groupBy, groupByClock, groupByRows }: SelectStatement): boolean {
-  return (groupBy ?? groupByClock ?? groupByRows) !== undefined;
+function hasWindows({ timeWindows, groupByRows }: BoundSelect): boolean {
+  return (timeWindows ?? groupByRows) !== undefined;
 }
 
 /** Names the part of a query that relates consecutive input rows, and so must not mix the rows of several devices. */
-function perSeriesPartOf(select: SelectStatement): string | undefined {
+export function perSeriesPartOf(select: BoundSelect): string | undefined {
   if (select.groupByRows !== undefined) return `GROUP BY ${select.groupByRows.windows.kind.toUpperCase()}`;
   const aggregates = aggregatesOf(select);
   if (aggregates.some((call) => call.function === "integral")) return "integral";
@@ -107,35 +105,34 @@ function perSeriesPartOf(select: SelectStatement): string | undefined {
 }
 
 /** Without value groups or levels, `count_if` follows the rows of a subquery in time order, whatever their devices. */
-function countsRunsPerSeries(select: SelectStatement): boolean {
+function countsRunsPerSeries(select: BoundSelect): boolean {
   return (
-    (hasValueGroups(select) || select.pathKeys !== undefined) &&
+    (hasValueGroups(select) || select.setRules.separatesDevices === true) &&
     aggregatesOf(select).some((call) => call.function === "count_if")
   );
 }
 
 /** True if `count_if` reads the rows of several series of a subquery as one. */
-export function countsMixedRuns(select: SelectStatement): boolean {
-  const { subquery } = select;
+export function countsMixedRuns(select: BoundSelect): boolean {
+  const subquery = subqueryOf(select);
   if (subquery === undefined || countsRunsPerSeries(select)) return false;
   const countsRuns = aggregatesOf(select).some((call) => call.function === "count_if");
-  return countsRuns && missingKeys(seriesKeysOf(subquery.select) ?? [PATH_TAG], keyNamesOf(select)).length > 0;
+  return countsRuns && missingKeys(seriesKeysOf(subquery) ?? [PATH_TAG], keyNamesOf(select)).length > 0;
 }
 
 /** Returns the columns that tell the series of a result apart, or undefined if it interleaves series without them. */
-export function seriesKeysOf(select: SelectStatement): readonly string[] | undefined {
-  const { subquery, alignByTags, items } = select;
+export function seriesKeysOf(select: BoundSelect): readonly string[] | undefined {
+  const { shape, items } = select;
+  const subquery = subqueryOf(select);
   const keys = keyNamesOf(select);
   if (select.last) return ["timeseries"];
   if (aggregatesOf(select).length > 0) return keys;
   if (subquery === undefined)
-    return alignByTags === undefined || keys.includes(PATH_TAG) || select.pathKeys?.hasDevice === true
-      ? keys
-      : undefined;
+    return shape !== "sets" || keys.includes(PATH_TAG) || isPartitionedByDevice(select) ? keys : undefined;
   const names = items.flatMap(
     ({ expression, alias }) => alias ?? (expression.kind === "series" ? nameOfNode(expression.path.text) : []),
   );
-  const inner = seriesKeysOf(subquery.select);
+  const inner = seriesKeysOf(subquery);
   return inner !== undefined && (names.includes("*") || missingKeys(inner, [...keys, ...names]).length === 0)
     ? inner
     : undefined;
@@ -143,22 +140,6 @@ export function seriesKeysOf(select: SelectStatement): readonly string[] | undef
 
 function missingKeys(keys: readonly string[], names: readonly string[]): readonly string[] {
   return keys.filter((key) => !names.some((name) => isSameName(name, key)));
-}
-
-/** Keeps the devices of a subquery's tag sets apart if the outer query needs that, and if the rows remain the same. */
-export function subqueryFor(outer: SelectStatement, inner: SelectStatement): SelectStatement {
-  const { alignByTags, limit, offset, columnLimit, columnOffset, orderBy } = inner;
-  if (
-    alignByTags === undefined ||
-    inner.subquery !== undefined ||
-    (outer.pathKeys ?? perSeriesPartOf(outer)) === undefined
-  )
-    return inner;
-  const isLimited = (limit ?? columnLimit ?? columnOffset ?? orderBy) !== undefined || offset > 0;
-  const combinesRows = callsOf(inner).some(({ function: name }) => isAggregate(name) || isChoice(name));
-  if (isLimited || combinesRows || inner.fill.length > 0) return inner;
-  if (outer.pathKeys !== undefined) return withDeviceKey(inner);
-  return { ...inner, alignByTags: { keys: [...alignByTags.keys, PATH_TAG] } };
 }
 
 /** Returns the time range that the result of a plan covers. */
@@ -170,7 +151,7 @@ export function rangeOfResult({ source: { range, windows } }: Plan): TimeRange {
 }
 
 /** Throws if a query needs the times of its input. */
-export function checkWithoutTime(select: SelectStatement): void {
+function checkWithoutTime(select: BoundSelect): void {
   const calls = callsOf(select).filter((call) => !isGroupKey(call));
   const call = calls.find(
     ({ function: name, parameters }) =>
@@ -178,28 +159,22 @@ export function checkWithoutTime(select: SelectStatement): void {
   );
   const expressions = [...expressionsOf(select), ...callsOf(select).flatMap(({ inputs }) => inputs)];
   const usesTime =
-    expressions.some(({ kind }) => kind === "time") || select.fill.some(({ method }) => method === "linear");
+    select.parameters.range !== undefined ||
+    expressions.some(({ kind }) => kind === "time") ||
+    select.fill.some(({ method }) => method === "linear");
   if (call !== undefined || usesTime || hasWindows(select) || usesHeldValues(select))
     throw semantic(
       `${call?.typed ?? "the outer query"} needs rows with a time, but the subquery aggregates without windows: add GROUP BY time(…) to the subquery`,
     );
 }
 
-/** Throws for `lag` of the points of tag sets, whose devices only an outer query keeps apart. */
-export function checkLagOfSets(select: SelectStatement): void {
-  if (select.alignByTags === undefined || aggregatesOf(select).length > 0) return;
-  if (hasLagOfPoints(select))
-    throw semantic(
-      "lag of a series would mix the devices of a tag set: use ALIGN BY DEVICE, or SELECT lag(x) FROM (SELECT x FROM … ALIGN BY TAGS(…))",
-    );
-}
-
 /** Plans `SELECT … FROM (SELECT …)`. */
-export function subqueryPlan(select: SelectStatement, input: ResultInput, context: PlanContext): Plan {
+export function subqueryPlan(select: BoundSelect, input: ResultInput, context: PlanContext): Plan {
   const { hasTime } = input.plan.answer;
+  if (!hasTime) checkWithoutTime(select);
   const keys = keyNamesOf(select);
   const perSeriesPart = hasTime ? perSeriesPartOf(select) : undefined;
-  const seriesKeys = perSeriesPart === undefined ? [] : seriesKeysOf(input.statement);
+  const seriesKeys = perSeriesPart === undefined ? [] : seriesKeysOf(input.select);
   if (seriesKeys === undefined)
     throw semantic(
       `${perSeriesPart} needs the rows of each device by themselves, but the subquery mixes them: add ALIGN BY DEVICE to the subquery`,
@@ -207,22 +182,22 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
   const otherKeys = missingKeys(seriesKeys, keys);
   if (select.groupByRows !== undefined && otherKeys.length > 0)
     throw semantic(`${perSeriesPart} needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries`);
-  const joinsSeries = missingKeys(seriesKeysOf(input.statement) ?? [], keys).length > 0;
+  const joinsSeries = missingKeys(seriesKeysOf(input.select) ?? [], keys).length > 0;
   const ordersAggregates =
     (hasWindows(select) && !hasValueGroups(select) && !joinsSeries) ||
     aggregatesOf(select).some((call) => !isGroupKey(call) && !UNORDERED.has(call.function));
   const items = select.items.map((item) =>
     isStar(item.expression) ? { ...item, expression: columnNamed(ALL_COLUMNS) } : item,
   );
-  const { subquery: _, ...outer } = select;
+  const { input: subquery, ...clauses } = { ...select, items };
   const read = {
     inputs: [input],
-    names: { of: "columns", levels: select.pathKeys?.levels } as const,
+    names: { of: "columns", levels: partitionLevelsOf(select) } as const,
     keys: [...keys, ...otherKeys],
     needsTimeOrder: hasTime && (perSeriesPart !== undefined || ordersAggregates),
     perSeriesPart,
   };
-  return outerPlan(mapExpressions({ ...outer, items }, withRowSemantics), read, context);
+  return outerPlan({ ...mapExpressions(clauses, withRowSemantics), input: subquery }, read, context);
 }
 
 function isStar(expression: Expression | undefined): boolean {
@@ -240,82 +215,94 @@ function withRowSemantics(expression: Expression): Expression {
     : call;
 }
 
-/** Plans the clauses of a statement over the rows that `read` describes. */
-export function outerPlan(
-  select: SelectStatement,
-  read: Omit<ResultsMerge, "by" | "items" | "joins" | "resultKeys">,
-  { cluster, options }: PlanContext,
-): Plan {
-  const { alignByTags, groupByTags, tagCondition: _, offset, limit, columnLimit, columnOffset, ...rest } = select;
-  const choosesSets = (alignByTags ?? groupByTags) !== undefined;
+/** How an outer query gets its rows. */
+type ResultsRead = Omit<ResultsMerge, "by" | "items" | "joins" | "resultKeys">;
+
+/**
+ * Plans the clauses of a query over the rows that `read` describes. The outer query of a split sees only columns, so
+ * `written` tells which of them are aggregates, counts or keys.
+ */
+export function outerPlan(outer: BoundSelect, read: ResultsRead, context: PlanContext, written?: BoundSelect): Plan {
+  const { shape, orderBy } = outer;
   const input = read.inputs[0] as ResultInput;
-  const keys = keyNamesOf(select);
-  const isAggregated = aggregatesOf(select).length > 0;
-  const hasTime = isAggregated ? hasWindows(select) : input.plan.answer.hasTime;
-  const isByTime = select.orderBy?.every(({ expression }) => expression.kind === "time") ?? true;
+  const keys = keyNamesOf(outer);
+  const isAggregated = aggregatesOf(outer).length > 0;
+  const hasTime = isAggregated ? hasWindows(outer) : input.plan.answer.hasTime;
+  const isByTime = orderBy?.every(({ expression }) => expression.kind === "time") ?? true;
   // ORDER BY TIME applies within each device or tag set, and so does the LIMIT of tag sets.
-  const staysPartitioned = isByTime && (select.alignByDevice || alignByTags !== undefined);
-  const limitsEach = staysPartitioned && alignByTags !== undefined && limit !== 0;
-  const statement: SelectStatement = {
-    ...rest,
-    ...(!choosesSets && columnLimit !== undefined && { columnLimit }),
-    ...(!choosesSets && columnOffset !== undefined && { columnOffset }),
-    from: [],
-    subquery: { select: input.statement, keys },
-    alignByDevice: true,
-    orderBy: staysPartitioned ? [] : orderOf(select, hasTime),
-    descending: false,
-    offset: 0,
-    limit: undefined,
-  };
-  const rules = { ...(options.rules ?? OWN_RULES), fillsFromOutside: "never" } as const;
-  const plan = planOf(statement, cluster, { ...options, rules, computesHere: true });
-  const maxRows = limit === undefined ? undefined : offset + limit;
-  const steps = plan.steps.flatMap((step) =>
-    step.kind === "aggregate" ? aggregateSteps(step, select, read) : adaptStep(step, keys, maxRows),
-  );
-  const sortsEach = staysPartitioned && hasTime && select.orderBy !== undefined;
-  const ofSets = choosesSets ? limitedSets(select) : [];
-  const needsWholeSets = sortsEach || limitsEach || ofSets.length > 0 || read.names.of === "operands";
+  const staysPartitioned = isByTime && (shape === "devices" || shape === "sets");
+  const sortsEach = staysPartitioned && hasTime && orderBy !== undefined;
+  const limitsEach = staysPartitioned && shape === "sets" && outer.limit !== 0;
+  const select = { ...outer, orderBy: staysPartitioned ? [] : orderOf(outer, hasTime), descending: false };
+  const values = planValues(select, context);
+  const { source, clauses } = values;
+  const choosesSets = shape === "sets" || shape === "pivot";
+  const slimit = { counts: "partitions", counted: undefined, descending: false } as const;
+  const arrangement = choosesSets ? [...slimitSteps(select, { slimit, sortKeys: [], keyItems: [] })] : [];
+  const needsWholeSets = sortsEach || limitsEach || arrangement.length > 0 || written !== undefined;
   if (!isAggregated && read.keys.length > keys.length && needsWholeSets)
-    ofSets.unshift({ kind: "regroup", keys: keys.length, sorts: true });
-  const endOfPartitions = steps.findIndex(({ kind }) => kind === "keyColumns");
-  steps.splice(endOfPartitions < 0 ? steps.length : endOfPartitions, 0, ...ofSets);
-  if (sortsEach && select.descending) steps.push({ kind: "reverse", maxRows });
-  if (offset > 0 || limit !== undefined)
-    steps.push(
-      limitsEach ? { kind: "limitEach", offset, limit, isSingle: keys.length === 0 } : { kind: "limit", offset, limit },
-    );
-  const range = intersectRanges(plan.source.range, rangeOfResult(input.plan));
+    arrangement.unshift({ kind: "regroup", keys: keys.length, sorts: true });
+  if (sortsEach && outer.descending) arrangement.push({ kind: "reverse", maxRows: maxRowsOf(select) });
+  const keyItems = itemsWhere(written?.items ?? [], isGroupKey);
+  const unfilled = [...itemsWhere((written ?? outer).items, isCount), ...keyItems];
+  const isPlain = aggregatesOf(written ?? outer).length === 0;
+  const resultSteps = [
+    ...computeSteps(values, written === undefined ? undefined : isPlain),
+    ...clauseSteps(select, clauses, {
+      slimit: choosesSets ? undefined : { counts: "columns", needsValue: isPlain },
+      fill: { unfilled, descending: false, windowSteps: undefined, definesMissing: false },
+      keyItems,
+      arrangement,
+      sortKeys: clauses.keys,
+      partitionKey: keys,
+      limitsEach,
+    }),
+  ];
+  const range = isAggregated ? source.range : intersectRanges(source.range, rangeOfResult(input.plan));
+  const operation = resultOperation(isAggregated, isAggregated && hasTime, select.fill.length > 0);
   return {
-    source: { ...plan.source, byDevice: keys.length > 0, ...(!isAggregated && { range }) },
+    source: { ...source, rules: { ...source.rules, fillsFromOutside: "never" }, byDevice: keys.length > 0, range },
     replicaSteps: [],
     merge: {
       ...read,
       by: "results",
       joins: true,
-      items: plan.source.items,
+      items: source.items,
       resultKeys: keys.length,
-      lastTime: steps.filter((step) => step.kind === "hold").find(({ holdings }) => !holdings.some(isMeter))?.timeline
-        .range.to,
+      lastTime: values.holdSteps.find(({ holdings }) => !holdings.some(isMeter))?.timeline.range.to,
       needsTimeOrder: read.needsTimeOrder || sortsEach,
     },
     descending: false,
-    steps,
-    partitionKey: steps.some(({ kind }) => kind === "keyColumns") ? undefined : keys,
-    answer: { ...plan.answer, hasTime, timesOrdered: false },
+    steps: [...inputSteps(values, read), ...resultSteps, ...hideSteps(resultSteps)],
+    partitionKey: clauses.keys.length > 0 ? undefined : keys,
+    answer: { hasTime, descending: false, timesOrdered: false, operation },
   };
 }
 
-function limitedSets({ columnLimit: limit, columnOffset: offset = 0 }: SelectStatement): Step[] {
-  if (offset === 0 && limit === undefined) return [];
-  return [{ kind: "limitPartitions", offset, limit, counted: undefined, descending: false }];
+/** Returns the steps from the rows of the inner queries to the operands of the items. */
+function inputSteps({ select, source, held, holdSteps, ofRows }: PlannedValues, read: ResultsRead): readonly Step[] {
+  if (ofRows === undefined) return holdSteps;
+  return [
+    ...holdSteps,
+    { ...ofRows.compute, descending: false, needsSelectedValue: false },
+    ...aggregateSteps(ofRows.aggregate, select, read),
+    ...(held?.secondsSteps(source) ?? []),
+  ];
+}
+
+/** Unless `needsValue` decides, rows of nulls stay, except where a function such as top_k is there to choose rows. */
+function computeSteps({ compute, hasTime }: PlannedValues, needsValue: boolean | undefined): readonly Step[] {
+  if (compute === undefined) return [];
+  const calls = compute.items.flatMap(({ expression }) => callsIn(expression));
+  const choosesRows = compute.needsValue && calls.some((call) => entryOf(call.function).kind === "choice");
+  return [{ ...compute, hasTime, descending: false, needsValue: needsValue ?? choosesRows, needsSelectedValue: false }];
 }
 
 /** The rows of GROUP BY TAGS are ordered by time and tags, where ORDER BY does not decide. */
-function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolean): readonly OrderItem[] {
-  if (groupByTags === undefined) return orderBy;
-  const ties: Expression[] = [...(hasTime ? [{ kind: "time" } as const] : []), ...groupByTags.map(columnNamed)];
+function orderOf(select: BoundSelect, hasTime: boolean): readonly OrderItem[] {
+  const { orderBy = [] } = select;
+  if (select.shape !== "pivot") return orderBy;
+  const ties: Expression[] = [...(hasTime ? [{ kind: "time" } as const] : []), ...keyNamesOf(select).map(columnNamed)];
   return [
     ...orderBy,
     ...ties.map((expression) => ({ expression, descending: false, nullsFirst: false, place: NOWHERE })),
@@ -325,7 +312,7 @@ function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolea
 /** Aggregates the series of a partition one after the other if possible, which needs no memory for their rows. */
 function aggregateSteps(
   step: AggregateStep,
-  select: SelectStatement,
+  select: BoundSelect,
   read: Pick<ResultsMerge, "keys" | "needsTimeOrder">,
 ): readonly Step[] {
   const { items, windows } = step;
@@ -356,26 +343,4 @@ function unorderedSteps(step: AggregateStep): readonly Step[] {
     { kind: "emptyWindows", windows, from: MIN_TIME, startsAtFirstPoint: false, descending: false, maxRows: undefined },
     { kind: "zeroCounts" },
   ];
-}
-
-function adaptStep(step: Step, keys: readonly string[], maxRows: number | undefined): readonly Step[] {
-  switch (step.kind) {
-    case "notes":
-    case "measurements":
-      return [];
-    case "compute": {
-      // Rows of nulls stay, unless a function such as top_k is there to choose rows.
-      const calls = step.items.flatMap(({ expression }) => callsIn(expression));
-      const choosesRows = calls.some((call) => entryOf(call.function).kind === "choice");
-      return [{ ...step, needsValue: step.needsValue && choosesRows, needsSelectedValue: false }];
-    }
-    case "fill":
-      return [{ ...step, windowSteps: undefined }];
-    case "keyColumns":
-      return [{ ...step, key: keys }];
-    case "sort":
-      return [{ ...step, maxRows }];
-    default:
-      return [step];
-  }
 }

@@ -15,6 +15,7 @@ import {
   timeIn,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { BoundSelect } from "../bound-select.ts";
 import { isTime, withFixedTimes } from "../expressions/operands.ts";
 import type { Predicate } from "../model.ts";
 import { ALL_TIMES, hullOf, intersectRanges, NO_TIMES } from "../ranges.ts";
@@ -230,4 +231,19 @@ export function withinRange(where: Expression | undefined, { from, to }: TimeRan
   const bound = (comparison: ">=" | "<=", value: bigint) =>
     callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
   return callOf("and", [bound(">=", from), bound("<=", to), ...(where === undefined ? [] : [where])]);
+}
+
+/** Returns the range outside which a condition is false. */
+export function timeRangeOf(where: Expression | undefined, now: bigint): TimeRange {
+  return splitByTime(where && predicateOf(where, { now, expand: (series) => [series] })).range;
+}
+
+/** Returns the range outside which the WHERE of a query is false. */
+export function rangeOf({ where, parameters }: BoundSelect, now: bigint): TimeRange {
+  return intersectRanges(parameters.range ?? ALL_TIMES, timeRangeOf(where, now));
+}
+
+/** Returns the WHERE of a query with its bounds of the time, for rows that no replica has limited to them. */
+export function fullConditionOf({ where, parameters: { range } }: BoundSelect): Expression | undefined {
+  return range === undefined ? where : withinRange(where, range);
 }

@@ -7,22 +7,33 @@ import {
   isAggregate,
   nodesOfTarget,
   type SelectItem,
-  type SelectStatement,
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
 import { MIN_TIME, seriesTypeNamed } from "@ringtide/tsfile";
 import { type DialectRules, OWN_RULES, type QueryCluster, type QueryOptions } from "../api.ts";
+import {
+  type BoundSelect,
+  columnLevelsOf,
+  keyNamesOf,
+  NO_CLAUSES,
+  readsResults,
+  seriesInputOf,
+} from "../bound-select.ts";
 import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import type { AggregateItem, PathTags, Predicate, Source } from "../model.ts";
-import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
+import { ALL_TIMES, intersectRanges, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clockRange, clockWindows } from "./clock.ts";
-import { keyNamedBy } from "./keys.ts";
 import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
-import { type WindowOptions, windowsOf } from "./windows.ts";
+import { rangeWindowsOf, type WindowOptions } from "./windows.ts";
+
+export interface PlanContext {
+  readonly cluster: QueryCluster;
+  readonly options: QueryOptions;
+}
 
 /**
  * Returns the prefix of the path that is one node longer than the pattern, where each `*` matches one node. Returns
@@ -36,31 +47,12 @@ export function childPath(pattern: PathPattern, nodes: readonly string[]): strin
 }
 
 /** Appends a suffix path to a FROM prefix. A path that starts with `root` is returned unchanged. */
-function joinPath(prefix: string, suffix: string): string {
+export function joinPath(prefix: string, suffix: string): string {
   return isFull(suffix) ? suffix : `${prefix}.${suffix}`;
 }
 
 function isFull(path: string): boolean {
   return path === "root" || path.startsWith("root.");
-}
-
-/** Returns the series patterns that a SELECT reads in any of its clauses. */
-export function readPaths(statement: SelectStatement): readonly string[] {
-  const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
-  if (statement.subquery !== undefined) return readPaths(statement.subquery.select);
-  if (statement.rowMarker !== undefined) return from.map(({ text }) => joinPath(text, "*"));
-  const subqueries = statement.alignByTags?.subqueries?.selects;
-  if (subqueries !== undefined) return [...new Set(subqueries.flatMap(readPaths))];
-  const isAlias = (expression: Expression) =>
-    expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
-  const named = [...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
-  // With LAST, ORDER BY refers to result columns, not to series.
-  const others = statement.last ? [] : named.filter((one) => !isAlias(one) && keyNamedBy(one, statement) === undefined);
-  const read = [...items.map(({ expression }) => expression), where, groupByRows?.decider, having, ...others].flatMap(
-    seriesIn,
-  );
-  const series = read.filter(({ isTag }) => isTag !== true);
-  return [...new Set(from.flatMap(({ text }) => series.map((path) => joinPath(text, path.text))))];
 }
 
 /** Returns patterns for the devices that may have matching series. A trailing wildcard matches any depth. */
@@ -79,26 +71,35 @@ export function devicesBelow(path: string): PathPattern[] {
 }
 
 /** Throws SQL_SEMANTIC if an ALIGN BY DEVICE filter refers to anything but single measurements. */
-function checkByDevice(statement: SelectStatement): void {
-  const path = seriesIn(statement.where).find(({ text }) => hasWildcard(text) || text === "root");
+function checkByDevice({ where }: BoundSelect): void {
+  const path = seriesIn(where).find(({ text }) => hasWildcard(text) || text === "root");
   if (path !== undefined) {
     throw semantic(`ALIGN BY DEVICE filters on measurements, not on the path '${path.text}'`);
   }
 }
 
-export function sourceOf(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Source {
-  const { rules = OWN_RULES } = options;
-  const isOnCoordinator = runsOnCoordinator(statement, options);
-  if (statement.alignByDevice) checkByDevice(statement);
-  const prefixes = prefixesOf(statement, rules);
-  const patternsOf = (path: string) => seriesPatterns(path, statement, options);
+/** True if the rows that are read have a column per measurement. An outer query treats its partitions as devices. */
+export function readsByDevice(select: BoundSelect): boolean {
+  return select.shape === "devices" || readsResults(select);
+}
+
+export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext): Source {
+  const { from, rowMarker } = seriesInputOf(select);
+  const byDevice = readsByDevice(select);
+  const isPivot = select.shape === "pivot" && !byDevice;
+  const { rules: dialect = OWN_RULES } = options;
+  const rules = isPivot ? { ...dialect, countsMeasurementsTogether: false, ordersLevelsByName: false } : dialect;
+  const isOnCoordinator = runsOnCoordinator(select, options);
+  if (byDevice) checkByDevice(select);
+  const prefixes = prefixesOf(select, rules);
+  const patternsOf = (path: string) => seriesPatterns(path, select, rules);
   const patterns = new PatternList();
-  const items = statement.items.map((item) => {
+  const items = select.items.map((item) => {
     const { text, isReference } = selectedSeries(item);
     // Without patterns, the item gets a column of nulls, which `addReferences` replaces.
     if (isReference) return { ...functionOf(item, rules), text, alias: item.alias, patterns: [] };
     // ALL AS takes only measurements, and one may be named `root`.
-    const isFromRoot = isFull(text) && statement.rowMarker === undefined;
+    const isFromRoot = isFull(text) && rowMarker === undefined;
     return {
       ...functionOf(item, rules),
       text,
@@ -109,92 +110,72 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     };
   });
   const expand = (series: string) => [...new Set(prefixes.flatMap((prefix) => patternsOf(joinPath(prefix, series))))];
-  const pathTags = pathTagsOf(statement);
-  const isPerDevice = filtersEachDevice({ byDevice: statement.alignByDevice, pathTags });
-  const { range, rest } = conditionOf(statement, options.now, isPerDevice ? (series) => [series] : expand);
+  const pathTags = pathTagsOf(select);
+  const isPerDevice = filtersEachDevice({ byDevice, pathTags });
+  const { range, rest } = conditionOf(select, options.now, isPerDevice ? (series) => [series] : expand);
   const compared = isPerDevice || rest === undefined ? [] : leafSeries(rest);
   const named = [...new Set(compared.flat())];
   const selected = patterns.all;
   // With a condition on tags, the same pattern may match more series in the filter than in SELECT.
-  const isSelected = new Set(statement.tagCondition === undefined ? selected : []);
+  const isSelected = new Set(select.parameters.tagCondition === undefined ? selected : []);
   const filterPatterns = named.filter((path) => !isSelected.has(path));
   return {
     rules,
     items,
     patterns: selected,
     filterPatterns,
-    ...timesOf(statement, range, options),
+    ...timesOf(select, range, options),
     // In this case, the compute step applies the filter.
-    predicate: filtersDevicesOnCoordinator(statement, isOnCoordinator) ? undefined : rest,
+    predicate: filtersDevicesOnCoordinator(select, isOnCoordinator) ? undefined : rest,
     runsOnCoordinator: isOnCoordinator,
     compared,
     groups: groupsOf(cluster, [...selected, ...filterPatterns]),
     filterGroup: oneGroup(cluster, named),
-    byDevice: statement.alignByDevice,
-    ordersByFrom: statement.alignByDevice && rules.ordersByFrom && statement.from.length > 1,
-    levels: statement.groupByLevels,
-    tagKeys: statement.groupByTags,
-    ...((statement.keepsMissing || statement.rowMarker !== undefined) && { keepsMissing: true }),
-    pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(statement.where).flatMap(patternsOf) },
+    byDevice,
+    ordersByFrom: byDevice && rules.ordersByFrom && from.length > 1,
+    levels: columnLevelsOf(select),
+    tagKeys: isPivot ? keyNamesOf(select) : undefined,
+    ...((select.keepsMissing || rowMarker !== undefined) && { keepsMissing: true }),
+    pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(select.where).flatMap(patternsOf) },
   };
 }
 
 /** Finds the patterns of the items and their groups, as for ALIGN BY DEVICE without other clauses. */
-export function sourceOfDevices(
-  { from, items }: Pick<SelectStatement, "from" | "items">,
-  cluster: QueryCluster,
-  options: QueryOptions,
-): Source {
-  const none = {
-    where: undefined,
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
-    limit: undefined,
-    offset: 0,
-  };
-  return sourceOf(
-    { kind: "select", last: false, from, items, alignByDevice: true, descending: false, ...none },
-    cluster,
-    options,
-  );
+export function sourceOfDevices(from: readonly string[], items: readonly SelectItem[], context: PlanContext): Source {
+  return sourceOf({ ...NO_CLAUSES, input: { of: "series", from }, items, shape: "devices" }, context);
 }
 
 /** Plans the range to read and its windows. `where` is the range of WHERE. */
 function timesOf(
-  { groupBy, groupByClock: clock }: SelectStatement,
+  { timeWindows, parameters }: BoundSelect,
   where: TimeRange,
   options: WindowOptions,
 ): Pick<Source, "range" | "windows" | "grid"> {
-  if (clock === undefined) {
-    const grid = groupBy && windowsOf(groupBy, options);
+  if (timeWindows?.kind !== "clock") {
+    const grid = timeWindows && rangeWindowsOf(timeWindows, parameters, options);
     return { range: where, windows: grid?.spec, grid };
   }
   const { now } = options;
   const range = clockRange(where, now);
-  const from = range.from === MIN_TIME ? clock.firstPoint : range.from;
-  // A plan needs a window even if there are no rows. `withFirstPoint` has then set the limit to 0.
+  const from = range.from === MIN_TIME ? parameters.firstPoint : range.from;
+  // A plan needs a window even if there are no rows. The binder has then set the limit to 0.
   const covered = from === undefined || isEmptyRange(range) ? { from: now, to: now } : { from, to: range.to };
   // Without a grid, FILL does not look outside the range.
-  return { range, windows: clockWindows(clock, covered, options).spec, grid: undefined };
-}
-
-/** Returns the range outside which a WHERE is false. */
-export function timeRangeOf(where: Expression | undefined, now: bigint): TimeRange {
-  return conditionOf({ where }, now, (series) => [series]).range;
+  return { range, windows: clockWindows(timeWindows, covered, options).spec, grid: undefined };
 }
 
 function fullPathsIn(condition: Expression | undefined): string[] {
   return [...new Set(seriesIn(condition).map(({ text }) => text))].filter(isFull);
 }
 
-function conditionOf(
-  { where }: Pick<SelectStatement, "where">,
+/** Returns the range of WHERE and the predicate within it. */
+export function conditionOf(
+  { where, parameters }: Pick<BoundSelect, "where" | "parameters">,
   now: bigint,
   expand: (series: string) => readonly string[],
 ): SplitPredicate {
-  if (where === undefined) return { range: ALL_TIMES, rest: undefined };
-  return splitByTime(predicateOf(where, { now, expand }));
+  const { range, rest } = splitByTime(where && predicateOf(where, { now, expand }));
+  return { range: intersectRanges(parameters.range ?? ALL_TIMES, range), rest };
 }
 
 function functionOf({ expression }: SelectItem, { namesAsTyped }: DialectRules) {
@@ -217,15 +198,19 @@ export function findAgain(source: Source, cluster: QueryCluster): Source {
   };
 }
 
-/** Returns the patterns that `sourceOf` gives a path of the statement. */
-export function patternsOfPath(text: string, statement: SelectStatement, options: QueryOptions): readonly string[] {
-  const prefixes = prefixesOf(statement, options.rules ?? OWN_RULES);
-  return prefixes.flatMap((prefix) => seriesPatterns(joinPath(prefix, text), statement, options));
+/** Returns the patterns that `sourceOf` gives a path of the query. */
+export function patternsOfPath(
+  text: string,
+  select: BoundSelect,
+  { rules = OWN_RULES }: QueryOptions,
+): readonly string[] {
+  return prefixesOf(select, rules).flatMap((prefix) => seriesPatterns(joinPath(prefix, text), select, rules));
 }
 
-function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices }: DialectRules): string[] {
-  if (!alignByDevice || !findsDeepDevices) return from.map(({ text }) => text);
-  return from.flatMap(({ text }) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
+function prefixesOf(select: BoundSelect, { findsDeepDevices }: DialectRules): readonly string[] {
+  const { from } = seriesInputOf(select);
+  if (!readsByDevice(select) || !findsDeepDevices) return from;
+  return from.flatMap((text) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
 }
 
 /** True if the last node is a wildcard that matches at any depth. */
@@ -234,14 +219,11 @@ function endsWithAny(path: string): boolean {
 }
 
 /** Returns the patterns that match the series of a path. Throws PATH_INVALID if the path is not a valid pattern. */
-function seriesPatterns(
-  path: string,
-  { alignByDevice }: SelectStatement,
-  { rules = OWN_RULES, parentPaths }: QueryOptions,
-): readonly string[] {
+function seriesPatterns(path: string, select: BoundSelect, rules: DialectRules): readonly string[] {
+  const { parentPaths } = seriesInputOf(select);
   if (new PathPattern(path).isExact) return [parentPaths?.has(path) === true ? `${path}.*` : path];
   if (rules.fixesDepth) return [`${path}!`];
-  return rules.selectsBelow && !alignByDevice && !endsWithAny(path) ? [path, `${path}.*`] : [path];
+  return rules.selectsBelow && !readsByDevice(select) && !endsWithAny(path) ? [path, `${path}.*`] : [path];
 }
 
 export function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {
@@ -285,12 +267,15 @@ export function tagPredicateOf(condition: Expression): Predicate {
 }
 
 /** Describes how replicas choose series by a condition on tags, or by none. */
-export function choiceByTags(
-  condition: Expression | undefined,
-  { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
-): PathTags {
+export function choiceByTags(condition: Expression | undefined): PathTags {
+  return { condition: condition && tagPredicateOf(condition), fullPatterns: [], filtersDevices: false };
+}
+
+/** Describes how replicas choose the series of a query. */
+export function choiceOf(select: BoundSelect): PathTags {
+  const { wildcardTypes, skipped } = seriesInputOf(select);
   return {
-    condition: condition && tagPredicateOf(condition),
+    condition: select.parameters.tagCondition,
     fullPatterns: [],
     filtersDevices: false,
     ...(wildcardTypes && { wildcardTypes: wildcardTypes.map(seriesTypeNamed) }),
@@ -299,17 +284,18 @@ export function choiceByTags(
 }
 
 /** Returns undefined if a SELECT does not need the tags in paths. */
-export function pathTagsOf(statement: SelectStatement): PathTags | undefined {
-  const { items, where, tagCondition, groupByTags, wildcardTypes, skipped, rowMarker } = statement;
-  if (rowMarker !== undefined) return { ...choiceByTags(tagCondition, statement), rowMarker };
-  const isGrouped = groupByTags !== undefined;
-  if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
-    return undefined;
+export function pathTagsOf(select: BoundSelect): PathTags | undefined {
+  const { items, where, input, parameters } = select;
+  if (input.of !== "series") return undefined;
+  const { wildcardTypes, skipped, rowMarker } = input;
+  if (rowMarker !== undefined) return { ...choiceOf(select), rowMarker };
+  const isGrouped = select.shape === "pivot";
+  if (!isGrouped && (parameters.tagCondition ?? wildcardTypes ?? skipped) === undefined) return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
   const namesMeasurements = () =>
     seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
     items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
-  return { ...choiceByTags(tagCondition, statement), filtersDevices: isGrouped && namesMeasurements() };
+  return { ...choiceOf(select), filtersDevices: isGrouped && namesMeasurements() };
 }
 
 function isOneNode(path: string): boolean {
@@ -320,12 +306,10 @@ function isOneNode(path: string): boolean {
  * True if replicas must send raw rows for the coordinator to filter and aggregate, because the caller asks for that, or
  * because an aggregate needs the points of all groups on one node.
  */
-export function runsOnCoordinator(
-  { items, groupByLevels, having, withoutNull, orderBy = [] }: SelectStatement,
-  { computesHere }: QueryOptions,
-): boolean {
-  if (computesHere === true) return true;
-  if (groupByLevels === undefined) return false;
+export function runsOnCoordinator(select: BoundSelect, { computesHere }: QueryOptions): boolean {
+  if (computesHere === true || readsResults(select)) return true;
+  if (columnLevelsOf(select) === undefined) return false;
+  const { items, having, withoutNull, orderBy = [] } = select;
   const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   const aggregates = [...columns, ...(having === undefined ? [] : [having])].flatMap(operandsIn).flatMap(aggregateIn);
   return aggregates.some((name) => !needsCoordinator(name) && needsAllPoints(name));
@@ -335,11 +319,8 @@ export function runsOnCoordinator(
  * True if the coordinator filters the rows of ALIGN BY DEVICE. It then selects the filter's series, which a condition on
  * tags might leave out. With such a condition, the replicas therefore apply the filter.
  */
-export function filtersDevicesOnCoordinator(
-  { alignByDevice, tagCondition }: SelectStatement,
-  isOnCoordinator: boolean,
-): boolean {
-  return isOnCoordinator && alignByDevice && tagCondition === undefined;
+export function filtersDevicesOnCoordinator(select: BoundSelect, isOnCoordinator: boolean): boolean {
+  return isOnCoordinator && readsByDevice(select) && select.parameters.tagCondition === undefined;
 }
 
 function aggregateIn(operand: Expression): readonly AggregateName[] {

@@ -1,4 +1,4 @@
-import { assert, hasWildcard } from "@ringtide/common";
+import { hasWildcard } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
@@ -11,18 +11,25 @@ import {
   isAggregate,
   PATH_TAG,
   type SelectItem,
-  type SelectStatement,
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { OWN_RULES, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
+import { MIN_TIME } from "@ringtide/tsfile";
+import { OWN_RULES, type QueryOptions } from "../api.ts";
+import {
+  type BoundSelect,
+  isPartitionedByDevice,
+  keyNamesOf,
+  narrowedTo,
+  type SetRules,
+  seriesInputOf,
+} from "../bound-select.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
 import { integratesIntervals } from "../held-model.ts";
 import type {
   ComputeStep,
   Plan,
-  PlannedColumn,
   PlannedKey,
   ReplicaStep,
   ResultInput,
@@ -31,43 +38,61 @@ import type {
   Source,
   Step,
 } from "../model.ts";
-import { intersectRanges } from "../ranges.ts";
+import { ALL_TIMES, earlier, intersectRanges, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
-import { isCount, limited, rowClauses } from "./clauses.ts";
+import {
+  type ClauseRules,
+  clauseSteps,
+  isCount,
+  itemsWhere,
+  maxRowsOf,
+  type RowClauses,
+  resultOperation,
+  rowClauses,
+  slimitSteps,
+} from "./clauses.ts";
+import { clockRange, clockWindows } from "./clock.ts";
 import { withCompanions } from "./companions.ts";
 import { coveredRange, HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { replicaKeyOf } from "./keys.ts";
-import { predicateOf, splitByTime, withinRange } from "./range.ts";
-import { aggregateItems, choiceByTags, semantic, sourceOfDevices, timeRangeOf } from "./select.ts";
+import { fullConditionOf, rangeOf } from "./range.ts";
+import { aggregateItems, choiceOf, conditionOf, type PlanContext, semantic, sourceOfDevices } from "./select.ts";
+import { rangeWindowsOf } from "./windows.ts";
 
 /** The windows of a query with ALIGN BY TAGS. */
-export interface SetWindows {
+interface SetWindows {
   readonly windows: WindowSpec | undefined;
   /** The range that they were asked for. Windows before it have a row only if they have points. */
   readonly range: TimeRange;
 }
 
-export interface PlanContext {
-  readonly cluster: QueryCluster;
-  readonly options: QueryOptions;
+/** Plans the shape `sets`. `inputs` has the plans of its subqueries. */
+export function setsPlan(select: BoundSelect, inputs: readonly ResultInput[], context: PlanContext): Plan {
+  return new SetPlanner(select, context).plan(inputs);
 }
 
-/** Plans a SELECT with ALIGN BY TAGS. `subqueries` has the plan of each of its subqueries. */
-export function setsPlan(
-  statement: SelectStatement,
-  windows: SetWindows,
-  subqueries: readonly ResultInput[],
-  context: PlanContext,
-): Plan {
-  return new SetPlanner(statement, windows, context).plan(subqueries);
+/** Returns the range that the windows of GROUP BY time() are asked for. */
+export function setClockRange(select: BoundSelect, now: bigint): TimeRange {
+  return clockRange(select.setRules.windowRange ?? rangeOf(select, now), now);
+}
+
+export function setWindowsOf(select: BoundSelect, options: QueryOptions): SetWindows {
+  const { timeWindows, parameters, input } = select;
+  if (timeWindows?.kind !== "clock")
+    return { windows: timeWindows && rangeWindowsOf(timeWindows, parameters, options).spec, range: ALL_TIMES };
+  const range = setClockRange(select, options.now);
+  const isOpen = range.from === MIN_TIME;
+  const first = isOpen || input.of === "fields" ? parameters.firstPoint : range.from;
+  const from = isOpen || first === undefined ? first : earlier(first, range.from);
+  const covered = from === undefined || isEmptyRange(range) ? NO_TIMES : { from, to: range.to };
+  return { windows: clockWindows(timeWindows, covered, options).spec, range };
 }
 
 /** True if functions of consecutive rows read a tag set as one series. Plain ALIGN BY TAGS does that, like InfluxDB. */
-export function interleavesDevices(select: SelectStatement): boolean {
-  const { alignByTags, pathKeys } = select;
-  if (alignByTags === undefined || (pathKeys ?? alignByTags.separatesDevices) !== undefined) return false;
+export function interleavesDevices(select: BoundSelect): boolean {
+  if (select.shape !== "sets" || select.setRules.separatesDevices === true) return false;
   const countsRuns = expressionsOf(select)
     .flatMap(callsIn)
     .some((call) => call.function === "count_if");
@@ -77,8 +102,9 @@ export function interleavesDevices(select: SelectStatement): boolean {
 /** The steps run in the order of `plan`. Each method adds those that the statement needs. */
 class SetPlanner {
   readonly #context: PlanContext;
-  readonly #statement: SelectStatement;
-  readonly #byTags: NonNullable<SelectStatement["alignByTags"]>;
+  readonly #select: BoundSelect;
+  readonly #keys: readonly string[];
+  readonly #rules: SetRules;
   readonly #windows: SetWindows;
   readonly #stages: Stages;
   readonly #held: HeldPlanner | undefined;
@@ -87,58 +113,60 @@ class SetPlanner {
   readonly #rowTime: bigint | { readonly item: number } | undefined;
   /** Empty unless ORDER BY has a key other than time, and so sorts the rows of all sets together. */
   readonly #sortKeys: readonly PlannedKey[];
-  readonly #nullColumns: readonly PlannedColumn[] | undefined;
+  readonly #clauses: RowClauses;
   readonly #steps: Step[] = [];
   /** The direction of the rows after the steps so far. */
   #descending = false;
 
-  constructor(statement: SelectStatement, windows: SetWindows, context: PlanContext) {
-    const { alignByTags, having, groupByRows } = statement;
-    assert(alignByTags !== undefined, "the statement has ALIGN BY TAGS");
+  constructor(select: BoundSelect, context: PlanContext) {
+    const { setRules, having, groupByRows } = select;
     this.#context = context;
-    this.#held = HeldPlanner.of(statement, context.options);
-    this.#statement = this.#held?.statement ?? statement;
-    this.#byTags = alignByTags;
-    this.#windows = windows;
-    const { subqueries, rowTime } = alignByTags;
+    this.#windows = setWindowsOf(select, context.options);
+    this.#held = HeldPlanner.of(select, context.options);
+    this.#select = this.#held?.select ?? select;
+    this.#keys = keyNamesOf(select);
+    this.#rules = setRules;
+    const { rowTime } = setRules;
+    const readsFields = select.input.of === "fields";
     const { now, computesHere, rules = OWN_RULES } = context.options;
-    const items = new PlannedItems(statement.items);
+    const items = new PlannedItems(select.items);
     this.#rowTime =
       rowTime?.kind === "constant" && isTime(rowTime.value)
         ? fixTime(rowTime.value, now)
         : rowTime && { item: items.numberOf(rowTime) };
-    const { keys, nullColumns } = rowClauses(statement, items);
-    this.#nullColumns = nullColumns;
+    this.#clauses = rowClauses(select, items);
+    const { keys } = this.#clauses;
     this.#sortKeys = keys.every(({ by }) => by === "time") ? [] : keys;
-    const sorted = statement.orderBy?.filter(({ expression }) => expression.kind === "call") ?? [];
+    const sorted = select.orderBy?.filter(({ expression }) => expression.kind === "call") ?? [];
     const operands = [
-      ...[...statement.items, ...sorted].map(({ expression }) => expression),
+      ...[...select.items, ...sorted].map(({ expression }) => expression),
       ...(having ? [having] : []),
     ].flatMap(operandsIn);
     const isPushedDown =
-      (subqueries ?? groupByRows) === undefined && computesHere !== true && operands.every(canBePushedDown);
+      !readsFields && groupByRows === undefined && computesHere !== true && operands.every(canBePushedDown);
     this.#isAggregated = operands.some(({ kind }) => kind === "call");
     this.#stages = items.stages({
       now,
       calledAs: (name, typed) => (rules.namesAsTyped ? typed : calledName(name, typed)),
       isReadable: () => isPushedDown,
       held: this.#held,
-      where: subqueries && statement.where,
+      where: readsFields ? fullConditionOf(select) : undefined,
       having,
       decider: groupByRows?.decider,
     });
   }
 
-  plan(subqueries: readonly ResultInput[]): Plan {
-    const { descending, offset, limit, fill, withoutNull } = this.#statement;
-    const { keys, pick, countsEmptySets, rowTime } = this.#byTags;
+  plan(inputs: readonly ResultInput[]): Plan {
+    const select = this.#select;
+    const { descending, fill } = select;
+    const { pick, countsEmptySets, rowTime } = this.#rules;
     const { ofRows, compute } = this.#stages;
     const { windows } = this.#windows;
     const steps = this.#steps;
-    const input = this.#read(subqueries);
+    const input = this.#read(inputs);
     this.#descending = input.descending;
     this.#hold(input);
-    if (countsEmptySets === true) this.#limitSets();
+    if (countsEmptySets === true) this.#limitAllSets();
     if (ofRows !== undefined) this.#aggregate(ofRows);
     if (this.#held !== undefined) steps.push(...this.#held.secondsSteps(this.#times));
     if (this.#isAggregated) this.#completeWindows();
@@ -147,15 +175,7 @@ class SetPlanner {
       steps.push({ kind: "pick", pick, windows });
       this.#completeWindows();
     }
-    if (countsEmptySets !== true) this.#limitSets();
-    if (fill.length > 0) this.#fill();
-    if (withoutNull !== undefined)
-      steps.push({ kind: "withoutNull", quantifier: withoutNull.quantifier, items: this.#nullColumns });
-    if (descending !== this.#descending) steps.push({ kind: "reverse", maxRows: this.#maxRows });
-    const sorts = this.#sortKeys.length > 0;
-    if (sorts) this.#sort();
-    else if (offset > 0 || limit !== undefined)
-      steps.push({ kind: "limitEach", offset, limit, isSingle: keys.length === 0 });
+    steps.push(...clauseSteps(select, this.#clauses, this.#clauseRules()));
     if (this.#rowTime !== undefined && this.#rowTime !== 0n) steps.push({ kind: "rowTime", time: this.#rowTime });
     if (compute !== undefined) steps.push({ kind: "hide" });
     const hasTime = !this.#isAggregated || this.#hasWindows || rowTime !== undefined;
@@ -164,20 +184,20 @@ class SetPlanner {
       ...input,
       source: { ...this.#completeSource(input.source), windows },
       steps,
-      partitionKey: sorts ? undefined : keys,
+      partitionKey: this.#sortKeys.length > 0 ? undefined : this.#keys,
       answer: { hasTime, descending, timesOrdered: false, operation },
     };
   }
 
   #completeSource(source: Source): Source {
     const { read } = this.#stages;
-    const { groupByRows, ...rest } = this.#statement;
+    const { groupByRows, ...rest } = this.#select;
     if (this.#held !== undefined) return this.#held.completeSource(source, read);
     return groupByRows === undefined ? source : withCompanions(source, { ...rest, where: undefined }, read);
   }
 
   #aggregate({ compute, aggregates, decider, keys }: NonNullable<Stages["ofRows"]>): void {
-    const { groupByRows } = this.#statement;
+    const { groupByRows } = this.#select;
     const separates = this.#separatesDevices;
     const isUnordered = separates || (this.#holdsHere && !this.#needsOrderedRows && groupByRows === undefined);
     this.#compute(compute, !separates);
@@ -189,51 +209,49 @@ class SetPlanner {
       descending: false,
       isSparse: true,
       keys: keys ?? (isUnordered ? [] : undefined),
-      partitionKeys: separates ? this.#byTags.keys.length : undefined,
+      partitionKeys: separates ? this.#keys.length : undefined,
     });
   }
 
   /** True if each device stays a partition up to the aggregate, because a function relates its consecutive rows. */
   get #separatesDevices(): boolean {
     const { ofRows } = this.#stages;
-    const { pathKeys } = this.#statement;
-    if (ofRows === undefined || pathKeys?.hasDevice === true) return false;
+    if (ofRows === undefined || isPartitionedByDevice(this.#select)) return false;
     const countsRuns = ofRows.aggregates.some(({ name }) => name === "count_if");
     const relatesRows = countsRuns || ofRows.compute.items.some(({ expression }) => joinsRows(expression));
-    return relatesRows && !interleavesDevices(this.#statement);
+    return relatesRows && !interleavesDevices(this.#select);
   }
 
   get #hasWindows(): boolean {
-    return (this.#windows.windows ?? this.#statement.groupByRows) !== undefined;
+    return (this.#windows.windows ?? this.#select.groupByRows) !== undefined;
   }
 
   /** True if a value of the result depends on other rows of it. */
   get #joinsRows(): boolean {
     const computes = this.#stages.compute?.items.some(({ expression }) => joinsRows(expression)) === true;
-    return computes || this.#statement.fill.some(({ method }) => method !== "value");
+    return computes || this.#select.fill.some(({ method }) => method !== "value");
   }
 
   /** The direction in which the result's rows are computed and filled. */
   get #worksDescending(): boolean {
-    return this.#statement.descending && (this.#byTags.followsRowOrder === true || !this.#joinsRows);
+    return this.#select.descending && (this.#rules.followsRowOrder === true || !this.#joinsRows);
   }
 
   /** The number of rows of each set that the result needs. */
   get #maxRows(): number | undefined {
-    const { limit, offset } = this.#statement;
-    return limit === undefined || this.#sortKeys.length > 0 ? undefined : offset + limit;
+    return this.#sortKeys.length > 0 ? undefined : maxRowsOf(this.#select);
   }
 
   /** `#maxRows`, if the steps from the computation of the result on neither drop rows nor need later ones. */
   get #maxInputRows(): number | undefined {
     const { compute } = this.#stages;
-    const dropsRows = compute?.condition !== undefined || (compute?.needsValue === true && !this.#byTags.keepsNullRows);
-    return dropsRows || this.#statement.withoutNull !== undefined || this.#joinsRows ? undefined : this.#maxRows;
+    const dropsRows = compute?.condition !== undefined || (compute?.needsValue === true && !this.#rules.keepsNullRows);
+    return dropsRows || this.#select.withoutNull !== undefined || this.#joinsRows ? undefined : this.#maxRows;
   }
 
   get #times(): Pick<Source, "range" | "windows"> {
     const { windows, range } = this.#windows;
-    return { windows, range: intersectRanges(range, timeRangeOf(this.#statement.where, this.#context.options.now)) };
+    return { windows, range: intersectRanges(range, rangeOf(this.#select, this.#context.options.now)) };
   }
 
   /** True if the coordinator holds values. It then needs the rows of each device by themselves, in ascending order. */
@@ -254,30 +272,30 @@ class SetPlanner {
 
   #hold({ merge }: RowsPlan): void {
     if (this.#held === undefined) return;
-    const { length } = this.#byTags.keys;
+    const { length } = this.#keys;
     this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
-    if (this.#separatesDevices || this.#statement.pathKeys?.hasDevice === true) return;
+    if (this.#separatesDevices || isPartitionedByDevice(this.#select)) return;
     if (this.#holdsHere && (merge.by !== "results" || merge.keys.length > length))
       this.#steps.push({ kind: "regroup", keys: length, sorts: this.#needsOrderedRows });
   }
 
   #read(inputs: readonly ResultInput[]): RowsPlan {
-    const { subqueries, pick, reversesSets = false } = this.#byTags;
-    const finest = inputs[0]?.plan.partitionKey ?? [...this.#byTags.keys, PATH_TAG];
-    const readsDevices = (this.#holdsHere || this.#separatesDevices) && this.#statement.pathKeys?.hasDevice !== true;
-    const keys = readsDevices && finest !== "device" ? finest : this.#byTags.keys;
+    const { input } = this.#select;
+    const { pick, reversesSets = false } = this.#rules;
+    const finest = inputs[0]?.plan.partitionKey ?? [...this.#keys, PATH_TAG];
+    const readsDevices = (this.#holdsHere || this.#separatesDevices) && !isPartitionedByDevice(this.#select);
+    const keys = readsDevices && finest !== "device" ? finest : this.#keys;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined || this.#holdsHere;
     const descending = !reduces && this.#worksDescending;
-    if (subqueries === undefined) {
+    if (input.of !== "fields") {
       const windows = reduces ? undefined : this.#windows.windows;
       const maxRows = reduces ? undefined : this.#maxInputRows;
-      const read = { ...this.#statement, where: this.#where, items, keys, descending, reversesSets, windows, maxRows };
-      return setRows(read, this.#context);
+      return setRows(this.#withinWindows, { items, keys, descending, reversesSets, windows, maxRows }, this.#context);
     }
-    const { joins, keepsOrder = false } = subqueries;
+    const { joins, keepsOrder = false } = input;
     return {
-      source: sourceOfDevices({ from: [], items: [] }, this.#context.cluster, this.#context.options),
+      source: sourceOfDevices([], [], this.#context),
       replicaSteps: [],
       merge: {
         by: "results",
@@ -299,18 +317,17 @@ class SetPlanner {
   }
 
   /** Narrows WHERE to the windows, unless an aggregate's input depends on the rows before them. */
-  get #where(): Expression | undefined {
-    const { where } = this.#statement;
+  get #withinWindows(): BoundSelect {
     const looksBack = this.#stages.ofRows?.compute.items.some(({ expression }) => joinsRows(expression));
     const { windows, range } = this.#windows;
-    if (windows === undefined || looksBack === true) return where;
-    return withinRange(where, coveredRange({ range, windows }));
+    if (windows === undefined || looksBack === true) return this.#select;
+    return narrowedTo(this.#select, coveredRange({ range, windows }));
   }
 
   #compute(step: ComputeStep, isInterleaved = true): void {
     this.#steps.push({
       ...step,
-      needsValue: step.needsValue && this.#byTags.keepsNullRows !== true,
+      needsValue: step.needsValue && this.#rules.keepsNullRows !== true,
       needsSelectedValue: step.needsSelectedValue === true && this.#held?.samplesReferences === true,
       tagItems: this.#stages.read.flatMap(({ expression }, item) => (isTag(expression) ? [item] : [])),
       allowsNoColumns: true,
@@ -321,13 +338,13 @@ class SetPlanner {
 
   /** Puts the windows that have points in the direction of the later steps, and adds the empty ones. */
   #completeWindows(): void {
-    const { emptyWindows, pick } = this.#byTags;
+    const { emptyWindows, pick } = this.#rules;
     const { windows, range } = this.#windows;
     const descending = this.#worksDescending;
     const maxRows = this.#maxInputRows;
     const hasOneRow = !this.#hasWindows && pick === undefined;
     if (descending !== this.#descending && !hasOneRow) this.#steps.push({ kind: "reverse", maxRows });
-    this.#descending = hasOneRow ? this.#statement.descending : descending;
+    this.#descending = hasOneRow ? this.#select.descending : descending;
     if (windows !== undefined && emptyWindows !== "none" && this.#stages.ofRows?.keys === undefined) {
       const startsAtFirstPoint = emptyWindows === "after the first point";
       this.#steps.push({ kind: "emptyWindows", windows, from: range.from, startsAtFirstPoint, descending, maxRows });
@@ -335,40 +352,38 @@ class SetPlanner {
     this.#steps.push({ kind: "zeroCounts" });
   }
 
-  #sort(): void {
-    const statement = this.#statement;
-    const { offset, limit } = statement;
-    this.#steps.push(
-      { kind: "setNotes", statement },
-      { kind: "keyColumns", key: this.#byTags.keys },
-      { kind: "sort", keys: this.#sortKeys, maxRows: limit === undefined ? undefined : offset + limit },
-      ...limited(offset, limit),
-    );
-  }
-
-  #limitSets(): void {
-    const { columnLimit: limit, columnOffset: offset = 0 } = this.#statement;
-    const { keys, countsEmptySets, reversesSets = false } = this.#byTags;
-    if (offset === 0 && limit === undefined) return;
-    const { skipped, wildcardTypes, ...ofAllSeries } = this.#statement;
-    const counted = countsEmptySets === true ? allSets(ofAllSeries, keys, this.#context, "*") : undefined;
-    this.#steps.push({ kind: "limitPartitions", offset, limit, counted, descending: reversesSets });
-  }
-
-  /** Values come from the preceding rows, whatever their direction, and never from outside the range. */
-  #fill(): void {
-    const { fill, items } = this.#statement;
-    const unfilled = items.flatMap(({ expression }, item) => (isTag(expression) || isCount(expression) ? [item] : []));
+  #clauseRules(): ClauseRules {
+    const select = this.#select;
+    const sorts = this.#sortKeys.length > 0;
+    const unfilled = itemsWhere(select.items, (expression) => isTag(expression) || isCount(expression));
     // The first hidden item is the row's time.
-    if (this.#rowTime !== undefined) unfilled.push(items.length);
-    this.#steps.push({
-      kind: "fill",
-      items: fill,
-      unfilled,
-      descending: false,
-      windowSteps: undefined,
-      definesMissing: true,
-    });
+    if (this.#rowTime !== undefined) unfilled.push(select.items.length);
+    const arrangement: Step[] = [];
+    if (select.descending !== this.#descending) arrangement.push({ kind: "reverse", maxRows: this.#maxRows });
+    if (sorts) arrangement.push({ kind: "setNotes", select });
+    return {
+      slimit: select.setRules.countsEmptySets === true ? undefined : this.#slimit(undefined),
+      // Values come from the preceding rows, whatever their direction, and never from outside the range.
+      fill: { unfilled, descending: false, windowSteps: undefined, definesMissing: true },
+      keyItems: [],
+      arrangement,
+      sortKeys: this.#sortKeys,
+      partitionKey: this.#keys,
+      limitsEach: !sorts,
+    };
+  }
+
+  #slimit(counted: RowsPlan | undefined): ClauseRules["slimit"] {
+    return { counts: "partitions", counted, descending: this.#select.setRules.reversesSets === true };
+  }
+
+  /** Applies SLIMIT and SOFFSET before the aggregates, because they count the sets of the schema. */
+  #limitAllSets(): void {
+    const select = this.#select;
+    if (select.columnLimit === undefined && (select.columnOffset ?? 0) === 0) return;
+    const ofAllSeries = { ...select, input: { of: "series", from: seriesInputOf(select).from } } as const;
+    const slimit = this.#slimit(allSets(ofAllSeries, this.#context, "*"));
+    this.#steps.push(...slimitSteps(select, { slimit, sortKeys: [], keyItems: [] }));
   }
 }
 
@@ -378,18 +393,11 @@ function canBePushedDown(operand: Expression): boolean {
   return operand.inputs.every((input) => input.kind === "series" && !isTag(input));
 }
 
-function resultOperation(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {
-  if (hasWindows) return isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME";
-  return isAggregated ? "AGGREGATION" : isFilled ? "FILL" : "QUERY";
-}
-
 /** What ALIGN BY TAGS reads from the replicas. */
-export interface SetRead
-  extends Pick<
-    SelectStatement,
-    "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "skipped" | "descending" | "pathKeys"
-  > {
+export interface SetRead {
+  readonly items: readonly SelectItem[];
   readonly keys: readonly string[];
+  readonly descending: boolean;
   /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
   readonly windows: WindowSpec | undefined;
   /** Only this many first rows of each set are returned. */
@@ -409,25 +417,25 @@ export interface SetRead
  * An item has a column for each measurement that it matches, in the order of their names. They are named as with ALIGN BY
  * DEVICE, and `item` is the item's index. A name that no device has gets a column with `isMissing`. A missing tag is null.
  */
-export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsPlan {
-  const { from, where, keys, windows, maxRows, descending, reversesSets } = read;
+export function setRows(select: BoundSelect, read: SetRead, context: PlanContext): RowsPlan {
+  const { where, parameters } = select;
+  const { keys, windows, maxRows, descending, reversesSets } = read;
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
   const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
-  const source = sourceOfDevices(
-    { from, items: numbers.map((item) => read.items[item] as SelectItem) },
-    cluster,
-    options,
-  );
+  const measurements = numbers.map((item) => read.items[item] as SelectItem);
+  const source = sourceOfDevices(seriesInputOf(select).from, measurements, context);
   const items = source.items.flatMap(({ aggregate: name, patterns }, at) =>
     patterns.map((pattern) => ({ name, pattern, item: numbers[at] as number })),
   );
   const tags = [...new Set(read.items.flatMap(({ expression }) => tagIn(expression) ?? []))];
-  const { range, rest: predicate } = splitByTime(
-    where && predicateOf(withNamedTags(where), { now: options.now, expand: (name) => [name] }),
+  const { range, rest: predicate } = conditionOf(
+    { where: where && withNamedTags(where), parameters },
+    context.options.now,
+    (name) => [name],
   );
-  const pathTags = { ...choiceByTags(read.tagCondition, read), filtersDevices: true };
+  const pathTags = { ...choiceOf(select), filtersDevices: true };
   const replicaSteps: ReplicaStep[] = filtered.length > 0 ? [{ kind: "filter" }] : [];
   const aggregates = aggregateItems(source);
   if (aggregates.length > 0)
@@ -440,7 +448,7 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
       items: read.items,
       operation: {
         kind: "sets",
-        keys: keys.map((key) => replicaKeyOf(key, read)),
+        keys: keys.map((key) => replicaKeyOf(key, select)),
         items,
         tags,
         windows,
@@ -455,19 +463,14 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
 }
 
 /** Plans a partition without rows for the set of every device that has the measurement, whatever its points. */
-export function allSets(
-  select: Pick<SelectStatement, "from" | "tagCondition" | "skipped">,
-  keys: readonly string[],
-  { cluster, options }: PlanContext,
-  measurement: string,
-): RowsPlan {
-  const { from, tagCondition } = select;
+export function allSets(select: BoundSelect, { cluster, options }: PlanContext, measurement: string): RowsPlan {
+  const { from } = seriesInputOf(select);
   const expression = { kind: "series", path: { text: measurement, place: { offset: 0, length: 0 } } } as const;
   const rules = { ...(options.rules ?? OWN_RULES), fixesDepth: true };
-  const source = sourceOfDevices({ from, items: [{ expression, alias: undefined }] }, cluster, { ...options, rules });
+  const source = sourceOfDevices(from, [{ expression, alias: undefined }], { cluster, options: { ...options, rules } });
   const operation: SetsOperation = {
     kind: "sets",
-    keys,
+    keys: keyNamesOf(select),
     items: [],
     tags: [],
     windows: undefined,
@@ -476,7 +479,7 @@ export function allSets(
     keepsEmptySets: true,
   };
   return {
-    source: { ...source, pathTags: { ...choiceByTags(tagCondition, select), filtersDevices: true } },
+    source: { ...source, pathTags: { ...choiceOf(select), filtersDevices: true } },
     replicaSteps: [],
     merge: { by: "tag set", items: [], operation },
     descending: false,

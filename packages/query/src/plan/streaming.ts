@@ -9,15 +9,18 @@ import type { QueryOptions } from "../api.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan, Source, Step } from "../model.ts";
-import type { TagsStep } from "../operators/tag-rows.ts";
+import type {
+  AggregateLevelsStep,
+  AggregateStep,
+  ComputeStep,
+  ResolvedSeries,
+  RowsPlan,
+  Source,
+  Streaming,
+  TagsStep,
+} from "../model.ts";
 import { windowsOrRange } from "../operators/window-grid.ts";
 import { COLUMN_BYTES } from "../series.ts";
-
-/** Replaces the merge of a plan, and its steps up to and including `lastStep`. */
-export type Streaming =
-  | { readonly of: "tag sets"; readonly lastStep: TagsStep }
-  | { readonly of: "devices"; readonly compute: ComputeStep; readonly lastStep: AggregateLevelsStep };
 
 /** Up to this many columns cost no more than the additional requests of streaming. */
 const FEW_COLUMNS = 256;
@@ -26,23 +29,29 @@ const FEW_WINDOWS = 64;
 /** A column is charged when it is read and when it is computed, and its rows need memory too. */
 const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
 
-/** Returns undefined if the plan's result depends on having all its columns at once. */
-export function streamingOf({ source, steps }: RowsPlan): Streaming | undefined {
-  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
-  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
-  if (first?.kind === "level" && second?.kind === "tags") return { of: "tag sets", lastStep: second };
-  if (first?.kind !== "compute" || !aggregatesLevels(second)) return undefined;
-  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
-  const isPerSeries = first.items.every(
-    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
-  );
-  const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
-  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined) return undefined;
-  return { of: "devices", compute: first, lastStep: second };
+/** False if the result depends on having all its columns at once. */
+function mayStream({ compared, keepsMissing }: Source): boolean {
+  return compared.length === 0 && keepsMissing !== true;
 }
 
-function aggregatesLevels(step: Step | undefined): step is AggregateLevelsStep {
-  return step?.kind === "aggregate" && "levels" in step;
+/** For a plan whose `tags` step directly gets the aggregates of the replicas. */
+export function tagSetStreaming(source: Source, lastStep: TagsStep): Streaming | undefined {
+  return mayStream(source) ? { of: "tag sets", lastStep } : undefined;
+}
+
+/** For a plan whose `compute` step directly gets the rows of the replicas, and is followed by `lastStep`. */
+export function deviceStreaming(
+  source: Source,
+  compute: ComputeStep,
+  lastStep: AggregateStep | AggregateLevelsStep,
+): Streaming | undefined {
+  if (!("levels" in lastStep) || source.tagKeys !== undefined || !mayStream(source)) return undefined;
+  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
+  const isPerSeries = compute.items.every(
+    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
+  );
+  const mixesSeries = lastStep.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
+  return isPerSeries && mixesSeries ? { of: "devices", compute, lastStep } : undefined;
 }
 
 /** Returns the number of columns above which a plan streams. `samples` has a series of each measurement and type. */

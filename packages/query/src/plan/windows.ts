@@ -1,4 +1,4 @@
-import { floorDivide, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { assert, floorDivide, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   type AddToCalendar,
@@ -10,6 +10,7 @@ import {
   monthAdder,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { RangeWindows, SelectParameters } from "../bound-select.ts";
 import { earlier, later } from "../ranges.ts";
 import type { PlannedWindows, WindowSpec, WindowSteps } from "../window-spec.ts";
 
@@ -166,6 +167,18 @@ export function windowsOf(groupBy: GroupByTime, options: WindowOptions): Planned
     label,
   } as const;
   return { spec, steps, label };
+}
+
+/** Plans the windows of a query with GROUP BY ([start, end), …). */
+export function rangeWindowsOf(
+  windows: RangeWindows,
+  { windowEnds }: SelectParameters,
+  options: WindowOptions,
+): PlannedWindows {
+  assert(windowEnds !== undefined, "windows over a range have its ends");
+  const start = { kind: "ticks", value: windowEnds.start } as const;
+  const end = { kind: "ticks", value: windowEnds.end } as const;
+  return windowsOf({ ...windows, start, end }, options);
 }
 
 function tooMany(count: bigint | number): RingtideError {

@@ -147,8 +147,7 @@ class Evaluator {
         .map(({ text }) => text),
     );
     const measurements = this.#rule.measurements.map((name) => (names.has(name) ? name : withoutNeedlessQuotes(name)));
-    const select = { ...resolved, items: [], ...(skipped && { skipped }) };
-    this.#pending = await askLeaders((cluster) => findTagSets(select, measurements, cluster, options));
+    this.#pending = await askLeaders((cluster) => findTagSets(resolved, measurements, cluster, options, skipped));
   }
 
   /** Beside other aggregates, count(*) might read raw rows, and would then skip series of unusual types. */

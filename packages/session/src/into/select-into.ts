@@ -567,7 +567,7 @@ async function complete(blocks: AsyncIterable<Iterable<TargetBlock>>, run: Run):
 }
 
 function requireMemory({ rows, query }: Run, bytes: number, why: string): void {
-  if (rows.heldBytes() + bytes <= query.options.maxMemoryBytes) return;
+  if (rows.bufferedBytes() + bytes <= query.options.maxMemoryBytes) return;
   throw new RingtideError(
     "QUERY_TOO_LARGE",
     `the query needs more than ${query.options.maxMemoryBytes} bytes of memory: ${why}. Narrow its paths or time range`,

@@ -170,8 +170,6 @@ export interface GroupByClock {
    * a window with an offset of 6 hours starts at 5:00 or 7:00.
    */
   readonly zone?: string;
-  /** The time of the first point. The coordinator sets it if WHERE has no lower bound. */
-  readonly firstPoint?: bigint;
 }
 
 /** Windows whose boundaries depend on the rows. */
@@ -225,60 +223,56 @@ export interface WithoutNull {
   readonly columns: readonly { readonly expression: Expression; readonly place: Place }[];
 }
 
-export interface SelectStatement {
-  readonly kind: "select";
+/** The clauses of a SELECT that have the same form before and after binding. */
+export interface SelectClauses {
   readonly last: boolean;
   readonly items: readonly SelectItem[];
-  readonly from: readonly PathText[];
-  /** `FROM (SELECT …)`. `from` is then empty, and series name the subquery's columns. */
-  readonly subquery?: {
-    readonly select: SelectStatement;
-    /** The columns by which the outer query is aligned. Set by the query package. */
-    readonly keys?: readonly string[];
-  };
   /** A call with a boolean result. */
   readonly where: Expression | undefined;
+  readonly groupByRows?: GroupByRows | undefined;
+  /** A boolean filter on the aggregated rows. */
+  readonly having?: Expression | undefined;
+  readonly fill: readonly FillItem[];
+  readonly withoutNull?: WithoutNull | undefined;
+  readonly orderBy?: readonly OrderItem[] | undefined;
+  /** SLIMIT and SOFFSET, which limit the columns of the result. */
+  readonly columnLimit?: number | undefined;
+  readonly columnOffset?: number | undefined;
+  /** The rows of each device are in descending time order. */
+  readonly descending: boolean;
+  readonly limit: number | undefined;
+  readonly offset: number;
+}
+
+export interface SelectStatement extends SelectClauses {
+  readonly kind: "select";
+  readonly from: readonly PathText[];
+  /** `FROM (SELECT …)`. `from` is then empty, and series name the subquery's columns. */
+  readonly subquery?: { readonly select: SelectStatement };
   /** The part of WHERE that chooses series: tests of tags against strings, joined by AND, OR and NOT. */
   readonly tagCondition?: Expression;
   /** If set, a wildcard for the measurement matches only series of these types. Set by SELECT INTO, not by the parser. */
   readonly wildcardTypes?: readonly TypeName[];
   /** Asks for notes on the series that `wildcardTypes` excludes, if other devices have them with a suitable type. */
   readonly reportsExcluded?: true;
-  /** The series that are not read because of their type. Set by the query package, not by the parser. */
-  readonly skipped?: ReadonlySet<string>;
   /** A path without series gives an empty column. Set by continuous queries, which must outlive their sources. */
   readonly keepsMissing?: true;
-  /** The range that `rate` divides by if WHERE has no lower bound. Set by the query package. */
-  readonly rateRange?: { readonly from: bigint; readonly to: bigint };
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
-  readonly groupByRows?: GroupByRows;
   readonly groupByClock?: GroupByClock;
   /** The keys of GROUP BY TAGS. Requires aggregates of series. */
   readonly groupByTags?: readonly string[];
-  /** A boolean filter on the aggregated rows. */
-  readonly having?: Expression;
-  readonly fill: readonly FillItem[];
   readonly alignByDevice: boolean;
   /** `ALIGN BY DEVICE ALL AS name`: a virtual BOOLEAN series with a point wherever any series of its device has one. */
   readonly rowMarker?: string;
   readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
   /** Set if `alignByTags` keeps the devices of a set apart. Says whether it has the keys `Level` and `Device`. */
   readonly pathKeys?: { readonly levels: readonly number[] | undefined; readonly hasDevice: boolean };
-  readonly withoutNull?: WithoutNull;
-  readonly orderBy?: readonly OrderItem[];
-  /** SLIMIT and SOFFSET, which limit the columns of the result. */
-  readonly columnLimit?: number;
-  readonly columnOffset?: number;
   /** DISABLE ALIGN: each series has its own time column, and LIMIT and OFFSET apply per series. */
   readonly disableAlign?: true;
   /** Set by the keyword TRACING: the result includes execution statistics. */
   readonly traces?: true;
-  /** The rows of each device are in descending time order. */
-  readonly descending: boolean;
-  readonly limit: number | undefined;
-  readonly offset: number;
 }
 
 /** A target device of INTO, with its measurements. Nodes and measurements may contain `${n}`, or be `::`. */

@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import { type Comparison, type FunctionName, isComparison } from "../catalogue/functions.ts";
-import type { Call, Expression, Literal, PathText, SelectItem, SelectStatement, TimeExpression } from "./ast.ts";
+import type { Call, Expression, Literal, PathText, SelectClauses, SelectItem, TimeExpression } from "./ast.ts";
 
 export function callOf(name: FunctionName, inputs: readonly Expression[], typed: string = name): Call {
   return { kind: "call", function: name, typed, inputs };
@@ -33,7 +33,7 @@ export function mapSeries(expression: Expression, map: (path: PathText) => PathT
 }
 
 /** Returns the expressions of all clauses, without those of subqueries. */
-export function expressionsOf(select: SelectStatement): readonly Expression[] {
+export function expressionsOf(select: SelectClauses): readonly Expression[] {
   const { items, where, having, groupByRows, withoutNull, orderBy = [] } = select;
   const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   return [...columns, where, having, groupByRows?.decider].filter((expression) => expression !== undefined);

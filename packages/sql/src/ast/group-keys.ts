@@ -3,7 +3,7 @@
  * a special spelling. HAVING, ORDER BY and the privilege checks then treat it like any other aggregate.
  */
 
-import type { Call, Expression, SelectStatement } from "./ast.ts";
+import type { Call, Expression, SelectClauses } from "./ast.ts";
 import { callOf } from "./expressions.ts";
 
 /** The clause that a key belongs to. No function can be typed like this. */
@@ -20,11 +20,11 @@ export function isGroupKey(expression: Expression): expression is Call & { reado
   return expression.kind === "call" && (expression.typed === "GROUP BY" || expression.typed === "SELECT DISTINCT");
 }
 
-export function hasEpisodes({ groupByRows }: SelectStatement): boolean {
+export function hasEpisodes({ groupByRows }: SelectClauses): boolean {
   return groupByRows?.windows.kind === "episode";
 }
 
 /** True if the result has a row for each combination of values, so that its times are absent or repeat. */
-export function hasValueGroups(select: SelectStatement): boolean {
+export function hasValueGroups(select: SelectClauses): boolean {
   return select.items.some(({ expression }) => isGroupKey(expression)) && !hasEpisodes(select);
 }

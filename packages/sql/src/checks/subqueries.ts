@@ -1,4 +1,4 @@
-import type { Place, SelectStatement } from "../ast/ast.ts";
+import type { Place, SelectClauses, SelectStatement } from "../ast/ast.ts";
 import { callsIn, expressionsOf, mapExpressions, mapSeries } from "../ast/expressions.ts";
 import { isAggregate } from "../catalogue/functions.ts";
 import { refuse } from "../grammar/tokens.ts";
@@ -22,7 +22,7 @@ export function checkOuterQuery(select: SelectStatement, place: Place): void {
 }
 
 /** True if GROUP BY TAGS needs no outer query, because it only selects aggregates, in the order of time. */
-export function isPlainTagQuery(select: SelectStatement): boolean {
+export function isPlainTagQuery(select: SelectClauses): boolean {
   const { items, having, withoutNull, columnLimit, columnOffset, orderBy = [] } = select;
   const selectsAggregates = items.every(
     ({ expression }) => expression.kind === "call" && isAggregate(expression.function),
@@ -35,7 +35,7 @@ export function isPlainTagQuery(select: SelectStatement): boolean {
 }
 
 /** True if `lag` takes points, and not the aggregates of windows. */
-export function hasLagOfPoints(select: SelectStatement): boolean {
+export function hasLagOfPoints(select: SelectClauses): boolean {
   return expressionsOf(select)
     .flatMap(callsIn)
     .some((expression) => expression.function === "lag" && !isAggregated({ expression }));

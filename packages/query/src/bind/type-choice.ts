@@ -5,12 +5,12 @@ import {
   type Expression,
   type Literal,
   resultTypeIfKnown,
-  type SelectStatement,
   seriesIn,
   type TypedInput,
   type TypeName,
 } from "@ringtide/sql";
 import { commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import type { BoundSelect } from "../bound-select.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { ignoresValues } from "../operators/common-type.ts";
 
@@ -36,9 +36,9 @@ export interface PathUse {
 export const TYPE_RULES = ["columns", "paths", "numbers", "exact"] as const;
 export type TypeRule = (typeof TYPE_RULES)[number];
 
-export function pathUsesOf(select: SelectStatement): readonly PathUse[] {
-  const { items, where, having, groupByRows, orderBy = [], alignByTags, groupByLevels, groupByTags } = select;
-  const combinesDevices = select.alignByDevice || (alignByTags ?? groupByLevels ?? groupByTags) !== undefined;
+export function pathUsesOf(select: BoundSelect): readonly PathUse[] {
+  const { items, where, having, groupByRows, orderBy = [], shape, partitionBy } = select;
+  const combinesDevices = shape !== "columns" || partitionBy.length > 0;
   const uses = new Map<string, PathUse>();
   const usesIn = (expression: Expression): PathUse[] =>
     seriesIn(expression).flatMap(({ text, isTag }) => {

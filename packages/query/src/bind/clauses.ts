@@ -1,0 +1,113 @@
+/* Translates the syntax of a SELECT into a `BoundSelect`, without any fact about the schema or the data. */
+
+import { DEVICE_KEY, type Expression, fixTime, LEVEL_KEY, type SelectStatement, singleTime } from "@ringtide/sql";
+import { type BoundSelect, NO_CLAUSES, type PartitionBy } from "../bound-select.ts";
+import { isTimeTest } from "../plan/cuts.ts";
+import { usesHeldValues } from "../plan/held.ts";
+import { timeRangeOf } from "../plan/range.ts";
+import { tagPredicateOf } from "../plan/select.ts";
+import { ALL_TIMES, intersectRanges } from "../ranges.ts";
+
+const BOUNDS: readonly string[] = ["<", "<=", "=", ">=", ">"];
+
+/** `now` is the value of `now()`. Throws TIME_OUT_OF_RANGE. */
+export function bindClauses(statement: SelectStatement, now: bigint): BoundSelect {
+  const { where, tagCondition, groupBy } = statement;
+  const bounds: Expression[] = [];
+  const filter = where && withoutBounds(where, bounds);
+  const ranges = bounds.map((bound) => timeRangeOf(bound, now));
+  const parameters = {
+    range: ranges.length === 0 ? undefined : ranges.reduce(intersectRanges, ALL_TIMES),
+    tagCondition: tagCondition && tagPredicateOf(tagCondition),
+    windowEnds: groupBy && { start: fixTime(groupBy.start, now), end: fixTime(groupBy.end, now) },
+  };
+  return boundOf(statement, { where: filter, parameters }, (inner) => bindClauses(inner, now));
+}
+
+/** For questions about the form of a statement. It evaluates no literal, so it has no parameters, and its WHERE is complete. */
+export function outlineOf(statement: SelectStatement): BoundSelect {
+  return boundOf(statement, { where: statement.where, parameters: NO_CLAUSES.parameters }, outlineOf);
+}
+
+/** True if the outermost query of a statement reads held values. */
+export function holdsValues(statement: SelectStatement): boolean {
+  return usesHeldValues(outlineOf(statement));
+}
+
+function boundOf(
+  statement: SelectStatement,
+  { where, parameters }: Pick<BoundSelect, "where" | "parameters">,
+  bindInner: (inner: SelectStatement) => BoundSelect,
+): BoundSelect {
+  const { shape, partitionBy, setRules } = partitioningOf(statement);
+  return {
+    input: inputOf(statement, bindInner),
+    last: statement.last,
+    items: statement.items,
+    where,
+    isSingleTime: singleTime(statement.where) !== undefined,
+    parameters,
+    shape,
+    partitionBy,
+    setRules,
+    timeWindows: timeWindowsOf(statement),
+    groupByRows: statement.groupByRows,
+    having: statement.having,
+    fill: statement.fill,
+    withoutNull: statement.withoutNull,
+    orderBy: statement.orderBy,
+    descending: statement.descending,
+    columnLimit: statement.columnLimit,
+    columnOffset: statement.columnOffset,
+    limit: statement.limit,
+    offset: statement.offset,
+    keepsMissing: statement.keepsMissing === true,
+  };
+}
+
+/** Moves the bounds of the time that a condition joins with AND to `bounds`, and returns the rest. */
+function withoutBounds(condition: Expression, bounds: Expression[]): Expression | undefined {
+  if (condition.kind !== "call") return condition;
+  if (condition.function === "and") {
+    const inputs = condition.inputs.flatMap((input) => withoutBounds(input, bounds) ?? []);
+    return inputs.length > 1 ? { ...condition, inputs } : inputs[0];
+  }
+  if (!BOUNDS.includes(condition.function) || !isTimeTest(condition)) return condition;
+  bounds.push(condition);
+  return undefined;
+}
+
+function inputOf(statement: SelectStatement, bindInner: (inner: SelectStatement) => BoundSelect): BoundSelect["input"] {
+  const { from, subquery, alignByTags, wildcardTypes, rowMarker } = statement;
+  if (subquery !== undefined) return { of: "subquery", select: bindInner(subquery.select) };
+  const subqueries = alignByTags?.subqueries;
+  if (subqueries !== undefined) return { ...subqueries, of: "fields", selects: subqueries.selects.map(bindInner) };
+  return { of: "series", from: from.map(({ text }) => text), wildcardTypes, rowMarker };
+}
+
+function partitioningOf(statement: SelectStatement): Pick<BoundSelect, "shape" | "partitionBy" | "setRules"> {
+  const { alignByTags, pathKeys, groupByTags, alignByDevice, groupByLevels: levels } = statement;
+  if (alignByTags !== undefined) {
+    const { keys, subqueries: _, ...rules } = alignByTags;
+    const setRules = pathKeys === undefined ? rules : ({ ...rules, separatesDevices: true } as const);
+    return { shape: "sets", partitionBy: keys.map((key) => partitionOf(key, pathKeys)), setRules };
+  }
+  const { setRules } = NO_CLAUSES;
+  if (groupByTags !== undefined)
+    return { shape: "pivot", partitionBy: groupByTags.map((key) => ({ by: "tag", key })), setRules };
+  if (alignByDevice) return { shape: "devices", partitionBy: [{ by: "device" }], setRules };
+  return { shape: "columns", partitionBy: levels === undefined ? [] : [{ by: "level", levels }], setRules };
+}
+
+/** A tag may be named `Level` or `Device` too. */
+function partitionOf(key: string, pathKeys: SelectStatement["pathKeys"]): PartitionBy {
+  if (key === LEVEL_KEY && pathKeys?.levels !== undefined) return { by: "level", levels: pathKeys.levels };
+  return key === DEVICE_KEY && pathKeys?.hasDevice === true ? { by: "device" } : { by: "tag", key };
+}
+
+function timeWindowsOf({ groupBy, groupByClock }: SelectStatement): BoundSelect["timeWindows"] {
+  if (groupByClock !== undefined) return { ...groupByClock, kind: "clock" };
+  if (groupBy === undefined) return undefined;
+  const { start: _start, end: _end, ...windows } = groupBy;
+  return { ...windows, kind: "range" };
+}

@@ -1,0 +1,70 @@
+/* Completes a bound query with what its plan depends on: its inner queries, the series of SLIMIT, and times of the data. */
+
+import { RingtideError } from "@ringtide/common";
+import { hasLagOfPoints, seriesIn } from "@ringtide/sql";
+import type { DialectRules } from "../api.ts";
+import type { BoundSelect, SplitPart } from "../bound-select.ts";
+import { aggregatesOf } from "../plan/outer-query.ts";
+import { semantic } from "../plan/select.ts";
+import { resolveBuiltInColumns } from "./built-in-columns.ts";
+import { withChosenSeries } from "./chosen-series.ts";
+import { type BindContext, DataTimes } from "./data-times.ts";
+import { subqueryFor } from "./device-keys.ts";
+import { splitOf, UNGROUPED } from "./split.ts";
+
+export function completeSelect(select: BoundSelect, context: BindContext): Promise<BoundSelect> {
+  if (!context.endsAtLastPoint) return completeLevel(select, context);
+  // If the windows must end early, they end at the same time in all parts of a split.
+  return new DataTimes(context, completeLevel).withLastPoint(select).then((ended) => completeLevel(ended, context));
+}
+
+async function completeLevel(select: BoundSelect, context: BindContext): Promise<BoundSelect> {
+  const { run } = context;
+  const { input, shape, columnLimit, columnOffset = 0 } = select;
+  const split = splitOf(select, run.options);
+  if (split !== undefined) {
+    const parts: SplitPart[] = [];
+    for (const part of split.parts) parts.push({ ...part, select: await completeLevel(part.select, context) });
+    return { ...select, split: { ...split, parts } };
+  }
+  const times = new DataTimes(context, completeLevel);
+  if (input.of === "subquery") {
+    const written = await resolveBuiltInColumns(input.select, run);
+    const inner = await completeSelect(subqueryFor(select, written), context);
+    return await times.withRangeOfInput({ ...select, input: { of: "subquery", select: inner } }, inner);
+  }
+  if (shape === "sets") checkLagOfSets(select);
+  if (shape === "pivot") checkTagGroups(select, run.rules);
+  let known = times.hasOpenRate(select) ? await times.withRateRange(select) : select;
+  if (shape !== "sets" && (columnLimit !== undefined || columnOffset > 0)) known = await withChosenSeries(known, run);
+  if (known.timeWindows?.kind === "clock") known = await times.withFirstPoint(known);
+  if (input.of !== "fields") return known;
+  const selects: BoundSelect[] = [];
+  for (const inner of input.selects) selects.push(await completeSelect(inner, context));
+  return { ...known, input: { ...input, selects } };
+}
+
+/** Throws for `lag` of the points of tag sets, whose devices only an outer query keeps apart. */
+function checkLagOfSets(select: BoundSelect): void {
+  if (aggregatesOf(select).length === 0 && hasLagOfPoints(select))
+    throw semantic(
+      "lag of a series would mix the devices of a tag set: use ALIGN BY DEVICE, or SELECT lag(x) FROM (SELECT x FROM … ALIGN BY TAGS(…))",
+    );
+}
+
+/** Throws for a GROUP BY TAGS that the dialect does not have. */
+function checkTagGroups({ items, where, offset, limit }: BoundSelect, { restrictsTags }: DialectRules): void {
+  for (const { expression } of items)
+    if (expression.kind === "call" && UNGROUPED.includes(expression.function))
+      throw new RingtideError(
+        "UNSUPPORTED",
+        `GROUP BY TAGS does not support ${expression.function} across several series`,
+      );
+  if (restrictsTags && seriesIn(where).length > 0)
+    throw semantic("GROUP BY TAGS supports only time conditions for this client", { rule: "tagsWithValueFilter" });
+  if (restrictsTags && (limit !== undefined || offset > 0))
+    throw semantic("GROUP BY TAGS cannot be combined with LIMIT or OFFSET for this client", {
+      rule: "tagsWithClause",
+      clause: limit === undefined ? "OFFSET" : "LIMIT",
+    });
+}
