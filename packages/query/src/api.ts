@@ -9,7 +9,7 @@ import type {
   RingtideError,
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
-import type { Statement } from "@ringtide/sql";
+import type { Statement, TypeName } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
 import type { ResultNotes } from "./note.ts";
 
@@ -58,7 +58,17 @@ export interface Resumption {
   readonly count: number;
 }
 
-export interface QueryOptions {
+/** Which series a SELECT reads, and what it does about missing ones. They apply to its subqueries too. */
+export interface SeriesOptions {
+  /** A path without series gives an empty column. Continuous queries and alerts must outlive their sources. */
+  readonly keepsMissing?: boolean | undefined;
+  /** If set, a wildcard for the measurement matches only series of these types. */
+  readonly wildcardTypes?: readonly TypeName[] | undefined;
+  /** Asks for notes on the series that `wildcardTypes` excludes, if other devices have them with a suitable type. */
+  readonly reportsExcluded?: boolean | undefined;
+}
+
+export interface QueryOptions extends SeriesOptions {
   /** The value of `now()` in this query, in ticks. */
   readonly now: bigint;
   /** The memory limit, applied separately on the coordinator and on each replica. */

@@ -9,6 +9,7 @@ export {
   type ResultColumn,
   type ResultSet,
   type ResultSources,
+  type SeriesOptions,
   type SeriesOrder,
   type SourcedColumn,
   type TagValues,

@@ -22,7 +22,7 @@ export async function findTagSets(
   options: QueryOptions,
   skipped?: QueryResult["skipped"],
 ): Promise<Map<TagSet, number>> {
-  const bound = bindClauses(statement, options.now);
+  const bound = bindClauses(statement, options);
   const select = { ...bound, input: { ...seriesInputOf(bound), skipped } };
   const run = new QueryRun(cluster, options);
   try {

@@ -19,6 +19,7 @@ import {
   type QueryOptions,
   type QueryResult,
   type QueryStatement,
+  type SeriesOptions,
 } from "@ringtide/query";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
@@ -200,6 +201,8 @@ const READS_STORAGE_GROUPS: ReadonlySet<QueryStatement["kind"]> = new Set([
 ]);
 
 interface AskedQuery {
+  /** Applies to all reads of the query. */
+  readonly series?: SeriesOptions;
   readonly session: Session;
   readonly statement: QueryStatement;
   readonly request: StatementRequest;
@@ -219,6 +222,7 @@ type ResultForms = Pick<
   | "sql"
   | "isStored"
   | "integerSources"
+  | keyof SeriesOptions
 >;
 
 /** The options that follow from the node and the session. */
@@ -379,7 +383,7 @@ export class Queries {
       abort.signal.addEventListener("abort", () => finish(), { once: true });
       const { signal } = abort;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
-      const options = { ...this.#settingsFor(session), now, deadline, signal, traces, progress };
+      const options = { ...this.#settingsFor(session), ...asked.series, now, deadline, signal, traces, progress };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, query };
       const open: BegunQuery["open"] = async (one, forms, within) => {

@@ -75,8 +75,7 @@ async function adviceOnLocf(
   const { groupByTags: _, ...ungrouped } = select;
   const hasShift = callsOf(select).some((call) => call.function === "time_shift");
   if (overTime === undefined || select.groupByRows !== undefined || hasShift) return undefined;
-  if (HeldPlanner.of(bindClauses(ungrouped, run.options.now), run.options)?.rules.hasIntervals === true)
-    return undefined;
+  if (HeldPlanner.of(bindClauses(ungrouped, run.options), run.options)?.rules.hasIntervals === true) return undefined;
   if (tested === undefined)
     return `${overTime.typed} of locf misses the value from before a window, because another part of the statement needs rows with points: compute it in a query of its own`;
   const cause = `${overTime.typed} of locf sees only the times at which ${tested.text} has a point. To include the time between them`;

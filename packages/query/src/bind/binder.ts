@@ -80,7 +80,7 @@ export class Binder {
 
   /** Binds another statement over the same series. */
   bindSimilar(statement: SelectStatement, run: QueryRun, runPlan: RunPlan): Promise<BoundSelect> {
-    const select = this.#types.applyTo(bindClauses(statement, this.#options.now));
+    const select = this.#types.applyTo(bindClauses(statement, this.#options));
     return completeSelect(select, { run, runPlan, endsAtLastPoint: false });
   }
 

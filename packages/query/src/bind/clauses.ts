@@ -1,6 +1,7 @@
 /* Translates the syntax of a SELECT into a `BoundSelect`, without any fact about the schema or the data. */
 
 import { DEVICE_KEY, type Expression, fixTime, LEVEL_KEY, type SelectStatement, singleTime } from "@ringtide/sql";
+import type { QueryOptions, SeriesOptions } from "../api.ts";
 import { type BoundSelect, NO_CLAUSES, type PartitionBy } from "../bound-select.ts";
 import { isTimeTest } from "../plan/cuts.ts";
 import { usesHeldValues } from "../plan/held.ts";
@@ -10,8 +11,12 @@ import { ALL_TIMES, intersectRanges } from "../ranges.ts";
 
 const BOUNDS: readonly string[] = ["<", "<=", "=", ">=", ">"];
 
-/** `now` is the value of `now()`. Throws TIME_OUT_OF_RANGE. */
-export function bindClauses(statement: SelectStatement, now: bigint): BoundSelect {
+/** Throws TIME_OUT_OF_RANGE. */
+export function bindClauses(
+  statement: SelectStatement,
+  options: Pick<QueryOptions, "now"> & SeriesOptions,
+): BoundSelect {
+  const { now, keepsMissing = false, wildcardTypes } = options;
   const { where, tagCondition, groupBy } = statement;
   const bounds: Expression[] = [];
   const filter = where && withoutBounds(where, bounds);
@@ -21,12 +26,14 @@ export function bindClauses(statement: SelectStatement, now: bigint): BoundSelec
     tagCondition: tagCondition && tagPredicateOf(tagCondition),
     windowEnds: groupBy && { start: fixTime(groupBy.start, now), end: fixTime(groupBy.end, now) },
   };
-  return boundOf(statement, { where: filter, parameters }, (inner) => bindClauses(inner, now));
+  const input = inputOf(statement, (inner) => bindClauses(inner, options), wildcardTypes);
+  return boundOf(statement, { input, where: filter, parameters, keepsMissing });
 }
 
 /** For questions about the form of a statement. It evaluates no literal, so it has no parameters, and its WHERE is complete. */
 export function outlineOf(statement: SelectStatement): BoundSelect {
-  return boundOf(statement, { where: statement.where, parameters: NO_CLAUSES.parameters }, outlineOf);
+  const { parameters, keepsMissing } = NO_CLAUSES;
+  return boundOf(statement, { input: inputOf(statement, outlineOf), where: statement.where, parameters, keepsMissing });
 }
 
 /** True if the outermost query of a statement reads held values. */
@@ -36,12 +43,11 @@ export function holdsValues(statement: SelectStatement): boolean {
 
 function boundOf(
   statement: SelectStatement,
-  { where, parameters }: Pick<BoundSelect, "where" | "parameters">,
-  bindInner: (inner: SelectStatement) => BoundSelect,
+  { input, where, parameters, keepsMissing }: Pick<BoundSelect, "input" | "where" | "parameters" | "keepsMissing">,
 ): BoundSelect {
   const { shape, partitionBy, setRules } = partitioningOf(statement);
   return {
-    input: inputOf(statement, bindInner),
+    input,
     last: statement.last,
     items: statement.items,
     where,
@@ -61,7 +67,7 @@ function boundOf(
     columnOffset: statement.columnOffset,
     limit: statement.limit,
     offset: statement.offset,
-    keepsMissing: statement.keepsMissing === true,
+    keepsMissing,
   };
 }
 
@@ -77,8 +83,12 @@ function withoutBounds(condition: Expression, bounds: Expression[]): Expression 
   return undefined;
 }
 
-function inputOf(statement: SelectStatement, bindInner: (inner: SelectStatement) => BoundSelect): BoundSelect["input"] {
-  const { from, subquery, alignByTags, wildcardTypes, rowMarker } = statement;
+function inputOf(
+  statement: SelectStatement,
+  bindInner: (inner: SelectStatement) => BoundSelect,
+  wildcardTypes?: SeriesOptions["wildcardTypes"],
+): BoundSelect["input"] {
+  const { from, subquery, alignByTags, rowMarker } = statement;
   if (subquery !== undefined) return { of: "subquery", select: bindInner(subquery.select) };
   const subqueries = alignByTags?.subqueries;
   if (subqueries !== undefined) return { ...subqueries, of: "fields", selects: subqueries.selects.map(bindInner) };

@@ -57,14 +57,14 @@ export class TypeChoice {
   #firstError: unknown;
 
   constructor(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions) {
-    const select = bindClauses(statement, options.now);
+    const select = bindClauses(statement, options);
     const mixesTypes = (options.rules ?? OWN_RULES).mixesTypes || select.keepsMissing;
     const maySkip = mixesTypes && !select.last && statement.rowMarker === undefined;
     this.#written = select;
     this.#cluster = cluster;
     this.#options = options;
     this.#reads = maySkip ? readsOf(select) : [];
-    this.#reportsExcluded = maySkip && statement.reportsExcluded === true;
+    this.#reportsExcluded = maySkip && options.reportsExcluded === true;
     this.needsLookups = this.#reportsExcluded || this.#reads.some(namesTypes);
     this.select = this.#reads.some(filtersFleet) ? withSkips(select, () => []) : select;
   }
@@ -227,7 +227,7 @@ export async function countSeries(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<SeriesCount> {
-  const select = bindClauses(statement, options.now);
+  const select = bindClauses(statement, options);
   const patterns = [...new Set(pathUsesOf(select).flatMap(({ text }) => patternsOfPath(text, select, options)))];
   const found = await Catalog.ask(cluster, options, (catalog) => catalog.types(patterns, choiceOf(select)));
   const series = [...new Set(Array.from(found.values()).flat())];

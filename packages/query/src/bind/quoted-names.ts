@@ -77,7 +77,7 @@ export async function resolveSelectQuotes(
   const names = expressionsOf(select).flatMap(measurementsIn).flatMap(spellingsOf);
   const patterns = [...new Set(patternsOf(select.from.flatMap(spellingsOf), names))];
   const found = await Catalog.ask(cluster, options, (catalog) =>
-    catalog.types(patterns, choiceOf(bindClauses(select, options.now))),
+    catalog.types(patterns, choiceOf(bindClauses(select, options))),
   );
   const choose = (path: PathText, patternsWith: (spelling: PathText) => readonly string[]): PathText => {
     const exists = (spelling: PathText) => patternsWith(spelling).some((one) => (found.get(one) ?? []).length > 0);

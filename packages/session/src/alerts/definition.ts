@@ -106,7 +106,6 @@ export class Rule {
       from: paths,
       where: callOf("and", [bound(">", at - overTicks), bound("<=", at)]),
       ...(tagCondition && { tagCondition }),
-      keepsMissing: true,
       groupBy: undefined,
       groupByLevels: undefined,
       fill: [],

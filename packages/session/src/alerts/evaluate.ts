@@ -65,10 +65,8 @@ export async function withRuleQuery<T>(
   const statement = rule.selectAt(at, [...rule.columns, COUNT_ALL]);
   // Nothing holds from now() on, so without this tick a duration could never equal OVER.
   const now = at + 1n;
-  return await queries.use(
-    { session, statement, request, now, watch: guard.watch(session.principal, statement) },
-    read,
-  );
+  const watch = guard.watch(session.principal, statement);
+  return await queries.use({ session, statement, series: { keepsMissing: true }, request, now, watch }, read);
 }
 
 function maskOfDevice({ countColumns }: Rule, columns: readonly Column[], row: number): number {

@@ -4,7 +4,7 @@ import { callOf, type Expression, type SelectStatement } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
 
-const ANSWERS = { ...OWN_RULES, fixesDepth: true, hasNotes: false, requiresSeries: false };
+const RULES = { ...OWN_RULES, fixesDepth: true, hasNotes: false, requiresSeries: false };
 
 /** `items` name measurements, and `limit` is a number of devices. */
 export type CountedSeries = Pick<SelectStatement, "items" | "from" | "tagCondition" | "limit">;
@@ -23,7 +23,6 @@ export function countSelect(
     from,
     where: start === undefined ? bound("<", end) : callOf("and", [bound(">=", start), bound("<", end)]),
     ...(tagCondition && { tagCondition }),
-    keepsMissing: true,
     groupBy: undefined,
     groupByLevels: undefined,
     fill: [],
@@ -36,7 +35,12 @@ export function countSelect(
 
 /** Runs a `countSelect`, and adds up the measurements of each device. */
 export async function countPoints(query: WorkingQuery, select: SelectStatement): Promise<Map<string, number>> {
-  const { batches } = await query.open(select, { rules: ANSWERS, takesDevices: true, mixesDevices: true });
+  const { batches } = await query.open(select, {
+    rules: RULES,
+    keepsMissing: true,
+    takesDevices: true,
+    mixesDevices: true,
+  });
   const counts = new Map<string, number>();
   for await (const batch of batches) {
     const { rows, partitions, columns } = batch as PartitionedBatch;

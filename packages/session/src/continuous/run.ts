@@ -1,12 +1,6 @@
 import { hasCode, listed, TICKS_PER_MS } from "@ringtide/common";
-import { type DialectRules, earlier, later, noteText, usesHeldValues } from "@ringtide/query";
-import {
-  formatTimestamp,
-  hasKeyedTargets,
-  levelsOf,
-  type SelectIntoStatement,
-  type SelectStatement,
-} from "@ringtide/sql";
+import { type DialectRules, earlier, later, noteText, type SeriesOptions, usesHeldValues } from "@ringtide/query";
+import { formatTimestamp, hasKeyedTargets, levelsOf } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { needsToCopy } from "../access/needs.ts";
 import { expiredNote } from "../expired-rows.ts";
@@ -70,15 +64,17 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
       keptBefore = later(keptBefore, end);
     };
     const limited = limitTargets(options, definition, { assignment, rows, newFrom, beginning, beganMs, onSkip });
-    const plain = statementOver(definition, { start: beginning.from, end: rows.readEnd });
-    const body = wildcardTypes === undefined ? plain : reportingExcluded(plain);
-    const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true };
-    const outcome = await despiteMissingSources(body, (one) => into.run(session, one, request, border, writing));
+    const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
+    const reportsExcluded = wildcardTypes !== undefined;
+    const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true, reportsExcluded };
+    const outcome = await despiteMissingSources((keepsMissing) =>
+      into.run(session, body, request, border, { ...writing, keepsMissing }),
+    );
     const { points, targetCount, expired } = outcome;
     if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
     const output = { points, targets: targetCount };
     const since = formatTimestamp(rows.start, options.precision, zone);
-    const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
+    const omission = omissionOf(outcome, border, options, reportsExcluded);
     // Missing readings are normal before the query was created, and harmless in windows that keep their results.
     const expectsMissing = rows.start < later(keptBefore, BigInt(assignment.query.order.created));
     const warnings = [
@@ -109,7 +105,7 @@ type Attempt = Pick<Assignment, "order" | "session" | "over" | "kind">;
 
 interface Creator extends ReturnType<typeof creatorOf> {
   readonly ask: Ask;
-  readonly wildcardTypes: SelectIntoStatement["select"]["wildcardTypes"];
+  readonly wildcardTypes: SeriesOptions["wildcardTypes"];
 }
 
 /** Checks the privileges of a query's creator, and prepares the reads of a run. */
@@ -126,12 +122,12 @@ export async function actAsCreator(
   const request = { ...unlimited, timeoutMs };
   const { principal } = session;
   await guard.requireFor(session, needsToCopy(statement.body), request.sql);
-  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.rules).statement.select;
+  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.rules);
   // These reads need only the times of values, so one device's large integer must not fail them for all devices.
   const rules: DialectRules = { ...dialect.rules, mixedNumbers: "rounded" };
-  const ask: Ask = (given, read) => {
-    const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
-    const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
+  const ask: Ask = (select, read) => {
+    const series = { keepsMissing: true, wildcardTypes };
+    const asked = { session, statement: select, series, request, now: border, watch: guard.watch(principal, select) };
     return queries.use(asked, (query) =>
       read({ ...query, open: (one, forms, within) => query.open(one, { rules, ...forms }, within) }, select),
     );
@@ -165,30 +161,20 @@ export function earlyRunNote(since: string): string {
  * missing. It cannot begin with those: INTO may list targets only for the series that exist.
  */
 export async function despiteMissingSources(
-  body: SelectIntoStatement,
-  run: (statement: SelectIntoStatement) => Promise<IntoOutcome>,
+  run: (keepsMissing: boolean) => Promise<IntoOutcome>,
 ): Promise<IntoOutcome> {
   try {
     // Devices and tag sets often lack a measurement, which needs no report.
-    return { ...(await run(body)), emptyColumns: [] };
+    return { ...(await run(false)), emptyColumns: [] };
   } catch (error) {
     if (!hasCode(error, "PATH_NOT_FOUND", "SQL_SEMANTIC", "TYPE_MISMATCH")) throw error;
-    return await run({ ...body, select: keepingMissing(body.select) });
+    return await run(true);
   }
-}
-
-export function keepingMissing(select: SelectStatement): SelectStatement {
-  const subquery = select.subquery && { select: keepingMissing(select.subquery.select) };
-  return { ...select, keepsMissing: true, ...(subquery && { subquery }) };
 }
 
 export function notesOnSeries({ skippedSources, skippedTargets, emptyColumns }: IntoOutcome): readonly string[] {
   const empty = `these columns are empty, because they have no source series: ${listed(emptyColumns, MAX_LISTED)}`;
   return [...skippedSources, ...skippedTargets, ...(emptyColumns.length > 0 ? [empty] : [])];
-}
-
-function reportingExcluded(body: SelectIntoStatement): SelectIntoStatement {
-  return { ...body, select: { ...body.select, reportsExcluded: true } };
 }
 
 export function omissionOf(

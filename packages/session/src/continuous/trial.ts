@@ -17,7 +17,7 @@ import type { Session } from "../session.ts";
 import { hintsOnStoredQuery } from "../stored-hints.ts";
 import { isLasting } from "./assignment.ts";
 import type { SqlDefinition } from "./definition.ts";
-import { despiteMissingSources, keepingMissing, notesOnSeries, type RunParts, statementOver } from "./run.ts";
+import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
 
 interface Trial {
   readonly session: Session;
@@ -57,8 +57,8 @@ export async function tryQuery(
   };
   const how = { numbers: new WriteNumbers(0), onTargets, isContinuous: true };
   try {
-    const outcome = await despiteMissingSources(statement, (one) =>
-      parts.into.run(session, one, asked, schedule.first, how),
+    const outcome = await despiteMissingSources((keepsMissing) =>
+      parts.into.run(session, statement, asked, schedule.first, { ...how, keepsMissing }),
     );
     notes.push(...notesOnSeries(outcome).map(plainNote));
     if (dependsOnDeviceCount(statement)) notes.push(plainNote(POSITIONAL));
@@ -85,15 +85,19 @@ async function hintsOf(
   const { schedule, grid } = definition;
   const start = grid.floor(schedule.rangeOf(schedule.upTo(schedule.first - 1n)).start);
   const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
-  const select = keepingMissing(skippingOtherTypes(body, rules).statement.select);
+  const { select } = body;
+  const series = { keepsMissing: true, wildcardTypes: skippingOtherTypes(body, rules).wildcardTypes };
   const mayBeFleet = !select.alignByDevice && runsByDevice(select, rules);
   const watch = guard.watch(session.principal, select);
   const hints: Note[] = [];
   try {
-    await queries.use({ session, statement: select, request, now: cluster.time.nowTicks(), watch }, async (query) => {
-      const read = mayBeFleet && (await isFleet(query, select)) ? { ...select, alignByDevice: true } : select;
-      for await (const hint of hintsOnStoredQuery(query, read, request.sql, rules)) hints.push(hint);
-    });
+    await queries.use(
+      { session, statement: select, series, request, now: cluster.time.nowTicks(), watch },
+      async (query) => {
+        const read = mayBeFleet && (await isFleet(query, select)) ? { ...select, alignByDevice: true } : select;
+        for await (const hint of hintsOnStoredQuery(query, read, request.sql, rules)) hints.push(hint);
+      },
+    );
   } catch (error) {
     hints.push(plainNote(`the query could not be checked against recent points: ${asRingtideError(error).message}`));
   }

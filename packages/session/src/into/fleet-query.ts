@@ -139,7 +139,7 @@ function hasFixedType(item: Expression): boolean {
  * series for their type.
  */
 export function deviceListQuery(select: SelectStatement, skipsSeries: boolean): SelectStatement {
-  const { items, where, having, groupByRows, tagCondition, wildcardTypes, keepsMissing } = select;
+  const { items, where, having, groupByRows, tagCondition } = select;
   const selected = items.map(({ expression }) => expression);
   const read = [...selected, where, having, groupByRows?.decider].flatMap(seriesIn);
   const paths = new Map(
@@ -154,8 +154,6 @@ export function deviceListQuery(select: SelectStatement, skipsSeries: boolean): 
     from: select.from,
     where: callOf("<=", [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value: MIN_TIME } }]),
     ...(tagCondition && { tagCondition }),
-    ...(wildcardTypes && { wildcardTypes }),
-    ...(keepsMissing && { keepsMissing }),
     groupBy: undefined,
     groupByLevels: undefined,
     fill: [],

@@ -26,6 +26,8 @@ interface FleetParts {
   readonly item: IntoDevice;
   /** The statement as it was written, with or without ALIGN BY DEVICE. */
   readonly select: SelectStatement;
+  /** True if a missing series gives an empty column. */
+  readonly keepsMissing: boolean;
   /** The columns of the query with ALIGN BY DEVICE. */
   readonly columns: readonly SourcedColumn[];
   readonly skipped: SkippedTargets;
@@ -82,7 +84,7 @@ export class FleetTargets {
     this.#parts = parts;
     const written = columns.flatMap((column, at) => {
       // FILL could give an empty column values, and with them a type that its source never had.
-      if (column.isMissing && select.keepsMissing === true) return [];
+      if (column.isMissing && parts.keepsMissing) return [];
       const given = measurements[at % measurements.length] as string;
       const name = given === SAME ? column.series : given;
       return { column, place: at, name, hasLevels: given !== SAME && hasPlaceholder(given), isValid: false };

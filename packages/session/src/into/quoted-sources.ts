@@ -8,7 +8,7 @@ import { plainNote, type QueryResult, withShortPaths } from "@ringtide/query";
 import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { type Pattern, pathsOf } from "./paths.ts";
-import { countErrorOf } from "./targets.ts";
+import { countErrorOf, type ListedInto } from "./targets.ts";
 
 const MAX_EXAMPLES = 3;
 const ADVICE =
@@ -16,7 +16,7 @@ const ADVICE =
 
 /** Opens the query of a statement, without the quoted matches of its wildcards if it has no targets for them. */
 export async function openForListedTargets(
-  statement: SelectIntoStatement,
+  statement: ListedInto,
   dialect: Dialect,
   pacer: Pacer,
   open: (within?: readonly string[]) => Promise<QueryResult>,
@@ -27,10 +27,7 @@ export async function openForListedTargets(
   if (sources === undefined || !sources.series.some((path) => path.includes('"'))) return all;
   const isStored = ignoresQuotes === false;
   // With `keepsMissing`, one target of a continuous query may serve further devices.
-  const error = countErrorOf(
-    isStored ? { ...statement, select: { ...select, keepsMissing: true } } : statement,
-    sources,
-  );
+  const error = countErrorOf(isStored ? { ...statement, keepsMissing: true } : statement, sources);
   // The count of a continuous query may be right only because it has lost another source.
   if (error === undefined && !(isStored && hasTargetPerSource(statement))) return all;
 

@@ -24,6 +24,7 @@ import {
   type QueryResult,
   type ResultSources,
   readPaths,
+  type SeriesOptions,
 } from "@ringtide/query";
 import {
   callsIn,
@@ -94,7 +95,7 @@ interface Output extends Routing {
   readonly lines?: LineRows | undefined;
 }
 
-interface RunOptions {
+interface RunOptions extends Pick<SeriesOptions, "keepsMissing" | "reportsExcluded"> {
   readonly numbers: WriteNumbers;
   readonly onTargets: OnTargets | undefined;
   /** Nobody sees the error of a continuous query in time, so its run succeeds without the targets that it cannot write. */
@@ -143,6 +144,11 @@ const TIME_ZERO_HINT =
 
 function hasTimeCondition({ select: { where } }: SelectIntoStatement): boolean {
   return where !== undefined && callsIn(where).some(({ inputs }) => inputs.some(({ kind }) => kind === "time"));
+}
+
+/** A continuous query and InfluxQL report what they skip or round, and write the rest. */
+function rulesOf({ dialect }: Session, { asLines }: SelectIntoStatement, { isContinuous }: RunOptions): DialectRules {
+  return { ...dialect.rules, mixedNumbers: isContinuous || asLines !== undefined ? "noted" : "exact" };
 }
 
 /** Executes SELECT INTO, as a query that keeps its concurrency slot until its rows are written as blocks. */
@@ -212,18 +218,18 @@ export class SelectInto {
   /** Settles only when no write is in flight any more. An error reports what was already written. */
   async run(
     session: Session,
-    written: SelectIntoStatement,
+    statement: SelectIntoStatement,
     request: StatementRequest,
     now: bigint,
     how: RunOptions,
   ): Promise<IntoOutcome> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
-    const { statement, notes } = skippingOtherTypes(written, session.dialect.rules);
+    const { wildcardTypes, notes } = skippingOtherTypes(statement, session.dialect.rules);
+    const { keepsMissing = false, reportsExcluded } = how;
+    const series = { keepsMissing, wildcardTypes };
     const { select } = statement;
-    // A continuous query and InfluxQL report what they skip or round, and write the rest.
-    const isExact = !how.isContinuous && statement.asLines === undefined;
-    const rules: DialectRules = { ...session.dialect.rules, mixedNumbers: isExact ? "exact" : "noted" };
+    const rules = rulesOf(session, statement, how);
     let writer: TargetWriter | undefined;
     const runOf = (query: WorkingQuery, rows: QueryResult): Run => {
       const sources = rows.sources?.();
@@ -248,11 +254,16 @@ export class SelectInto {
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
       const open: WorkingQuery["open"] = (read, forms, within) =>
-        query.open(read, { rules, ...forms, ...hints }, within);
+        query.open(read, { rules, reportsExcluded, ...forms, ...hints }, within);
       const item = fleetItemOf(statement, rules);
       const writeList = async (): Promise<IntoOutcome> => {
         const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
-        const rows = await openForListedTargets(statement, session.dialect, new Pacer(clock), read);
+        const rows = await openForListedTargets(
+          { ...statement, keepsMissing },
+          session.dialect,
+          new Pacer(clock),
+          read,
+        );
         return await this.#writeListed(runOf(query, rows));
       };
       if (item === undefined) return await writeList();
@@ -270,7 +281,7 @@ export class SelectInto {
     };
     const watch = this.#guard.watch(session.principal, select);
     try {
-      return await this.#queries.use({ session, statement: select, request, now, watch }, execute);
+      return await this.#queries.use({ session, statement: select, series, request, now, watch }, execute);
     } catch (error) {
       throw writer === undefined ? error : await writer.explain(error);
     }
@@ -356,7 +367,7 @@ export class SelectInto {
   async #outputOfList(run: Run): Promise<Output> {
     const { statement, rows, sources, pacer, skipped } = run;
     requireMemory(run, bytesOfTargets(sources), TOO_MANY_TARGETS);
-    const targets = await targetsOf(statement, sources, pacer, skipped);
+    const targets = await targetsOf({ ...statement, keepsMissing: run.keepsMissing === true }, sources, pacer, skipped);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
     await checks.checkPrivileges(targets);
     const paths = new Set(await checks.fit(targets));
@@ -383,6 +394,7 @@ export class SelectInto {
     const { select, into } = statement;
     const targets = new FleetTargets({
       item,
+      keepsMissing: run.keepsMissing === true,
       select,
       columns: sources.columns,
       skipped,

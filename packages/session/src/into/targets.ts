@@ -78,9 +78,14 @@ export function namedTwice(path: string): RingtideError {
   return semantic(`INTO names ${path} twice: each column needs a series of its own`, { rule: "intoDuplicateTarget" });
 }
 
+export interface ListedInto extends SelectIntoStatement {
+  /** True if a missing series gives an empty column. */
+  readonly keepsMissing: boolean;
+}
+
 /** Returns the targets in device and column order. Throws SQL_SEMANTIC if INTO has too few or too many. */
 export async function targetsOf(
-  statement: SelectIntoStatement,
+  statement: ListedInto,
   sources: ResultSources,
   pacer: Pacer,
   skipped: SkippedTargets,
@@ -91,7 +96,7 @@ export async function targetsOf(
     if (pacer.isDue) await pacer.pace();
     const target = validTarget(match, skipped);
     // FILL could give an empty column values, and with them a type that its source never had.
-    if (target === undefined || (target.column.isMissing && statement.select.keepsMissing === true)) continue;
+    if (target === undefined || (target.column.isMissing && statement.keepsMissing)) continue;
     const { path, device, isAligned } = target;
     // Nothing tells which source the earlier points came from, so neither is written.
     if (targets.has(path)) {
@@ -107,7 +112,7 @@ export async function targetsOf(
 }
 
 /** Returns the error of `targetsOf` if INTO has too few or too many targets. */
-export function countErrorOf(statement: SelectIntoStatement, sources: ResultSources): RingtideError | undefined {
+export function countErrorOf(statement: ListedInto, sources: ResultSources): RingtideError | undefined {
   try {
     // The counts are checked before the first match.
     matched(statement, sources)[Symbol.iterator]().next();
@@ -128,20 +133,17 @@ function validTarget(match: Match, skipped: SkippedTargets): Target | undefined 
   }
 }
 
-function matched({ select, into }: SelectIntoStatement, { columns, devices }: ResultSources): Iterable<Match> {
-  if (columns.length === 0 && select.keepsMissing === true) return [];
+function matched({ select, into, keepsMissing }: ListedInto, { columns, devices }: ResultSources): Iterable<Match> {
+  if (columns.length === 0 && keepsMissing) return [];
   if (into.form === "series") {
     const from = nodesOfTarget(select.from[0]?.text ?? "root");
     return ofSeries(into.series, into.isAligned, columns, from);
   }
   if (columns.length === 0 || devices?.length === 0) return [];
-  if (devices === undefined) return byTime(into.devices, columns, select.keepsMissing === true);
+  if (devices === undefined) return byTime(into.devices, columns, keepsMissing);
   const isReversed = select.orderBy?.find(({ expression }) => isDevice(expression))?.descending === true;
   // A device that FROM names keeps its position after its series have expired.
-  const named =
-    select.keepsMissing === true
-      ? select.from.map(({ text }) => text).filter((text) => new PathPattern(text).isExact)
-      : [];
+  const named = keepsMissing ? select.from.map(({ text }) => text).filter((text) => new PathPattern(text).isExact) : [];
   const all =
     named.length > 0 && devices.length < into.devices.length ? [...new Set([...devices, ...named])].sort() : devices;
   return byDevice(into.devices, columns, isReversed ? all.toReversed() : all);

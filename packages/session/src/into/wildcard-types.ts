@@ -1,5 +1,5 @@
 import { hasWildcard } from "@ringtide/common";
-import type { DialectRules } from "@ringtide/query";
+import type { DialectRules, SeriesOptions } from "@ringtide/query";
 import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoStatement } from "@ringtide/sql";
 
 /**
@@ -10,9 +10,9 @@ import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoS
 export function skippingOtherTypes(
   statement: SelectIntoStatement,
   { ranksAnyType }: DialectRules,
-): { readonly statement: SelectIntoStatement; readonly notes: readonly string[] } {
+): { readonly wildcardTypes: SeriesOptions["wildcardTypes"]; readonly notes: readonly string[] } {
   const { select, into } = statement;
-  const unchanged = { statement, notes: [] };
+  const unchanged = { wildcardTypes: undefined, notes: [] };
   const copiesNames = into.form === "devices" && into.devices.every(({ measurements }) => measurements[0] === SAME);
   const [item, second] = select.items;
   if (!copiesNames || second !== undefined || (select.having ?? select.subquery) !== undefined) return unchanged;
@@ -25,7 +25,7 @@ export function skippingOtherTypes(
   const skipped = DATA_TYPES.filter((type) => !accepted.types.includes(type));
   if (skipped.length === 0) return unchanged;
   return {
-    statement: { ...statement, select: { ...select, wildcardTypes: accepted.types } },
+    wildcardTypes: accepted.types,
     notes: [`${typed}(${input.path.text}) skips any series of these types: ${skipped.join(", ")}`],
   };
 }

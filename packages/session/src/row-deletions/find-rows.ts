@@ -26,6 +26,8 @@ export const MAX_ROWS = 1_000_000;
 
 const DEVICES_PER_QUERY = 1000;
 const NOWHERE = { offset: 0, length: 0 };
+/** A series may be dropped after it was listed. */
+const KEEPS_MISSING = { keepsMissing: true };
 
 /** The matching rows of a device, in time order. */
 interface MatchedRows {
@@ -110,7 +112,7 @@ export class RowFinder {
         const names = Array.from(new Set([...kind.deleted, ...kind.tested]));
         const rowsBefore = this.rows;
         try {
-          const result = await this.#query.open(this.#selectOf(devices, names, this.#condition), {});
+          const result = await this.#query.open(this.#selectOf(devices, names, this.#condition), KEEPS_MISSING);
           await this.#read(result, { ...kind, devices }, names);
         } catch (error) {
           if (!hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH") || this.rows > rowsBefore) throw error;
@@ -183,7 +185,6 @@ export class RowFinder {
       items: names.map((name) => ({ expression: seriesOf(name), alias: undefined })),
       from: devices.map((text) => ({ text, place: NOWHERE })),
       where,
-      keepsMissing: true,
       groupBy: undefined,
       groupByLevels: undefined,
       fill: [],
@@ -237,7 +238,7 @@ export class RowFinder {
       const from = entries.map(([, { times }]) => times[0] as bigint).reduce(earlier);
       const to = entries.map(([, { times }]) => times.at(-1) as bigint).reduce(later);
       const select = this.#selectOf(Array.from(joiners.keys()), kind.deleted, timeCondition({ from, to }));
-      for await (const { rows, times, columns } of (await this.#query.open(select, {})).batches) {
+      for await (const { rows, times, columns } of (await this.#query.open(select, KEEPS_MISSING)).batches) {
         this.#query.check();
         for (let row = 0; row < rows; row++)
           joiners.get(String(valueAt(columns[0] as Column, row)))?.add(timeAt(times as TimeVector, row));

@@ -251,12 +251,6 @@ export interface SelectStatement extends SelectClauses {
   readonly subquery?: { readonly select: SelectStatement };
   /** The part of WHERE that chooses series: tests of tags against strings, joined by AND, OR and NOT. */
   readonly tagCondition?: Expression;
-  /** If set, a wildcard for the measurement matches only series of these types. Set by SELECT INTO, not by the parser. */
-  readonly wildcardTypes?: readonly TypeName[];
-  /** Asks for notes on the series that `wildcardTypes` excludes, if other devices have them with a suitable type. */
-  readonly reportsExcluded?: true;
-  /** A path without series gives an empty column. Set by continuous queries, which must outlive their sources. */
-  readonly keepsMissing?: true;
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
