@@ -47,8 +47,9 @@ class SqlPath {
 function nodeOf(name: string): string {
   if (typeof name !== "string" || name === "") throw noPath(name, "expected a non-empty string");
   if (!isNode(name)) return quotedNode(name);
-  // Backquotes are not part of the name. Without them, a node of 0.6.0 could end it early, and a deletion could be refused.
-  return name.startsWith('"') || !hasSeparator(name) ? name : `\`${name}\``;
+  // Backquotes are not part of the name. Without them, it could be read as a calculation, or a node of 0.6.0 could end it early.
+  const isPlain = name.startsWith('"') || !(hasSeparator(name) || /[-+/%]/.test(name));
+  return isPlain ? name : `\`${name}\``;
 }
 
 function noPath(given: unknown, why: string): RingtideError {

@@ -14,6 +14,7 @@ export {
   type SourcedColumn,
   type TagValues,
 } from "./api.ts";
+export { parseWithCatalog } from "./bind/ambiguous-names.ts";
 export { holdsValues as usesHeldValues } from "./bind/clauses.ts";
 export { countSeries } from "./bind/mixed-types.ts";
 export { resolveSelectQuotes } from "./bind/quoted-names.ts";
@@ -23,7 +24,12 @@ export { batchBytes, constantText } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findDeletedSeries, type MatchedSeries } from "./coordinator/explain-deletion.ts";
 export { closestName, hintOnKeys, withShortPaths } from "./coordinator/missing-paths.ts";
-export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
+export {
+  findMatchingPatterns,
+  findMeasurements,
+  findNamedSeries,
+  type NamedSeries,
+} from "./coordinator/named-series.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export {

@@ -9,7 +9,7 @@ import { NOTES_OBSERVER, runWithNotes } from "./advice/observer.ts";
 import { notesOnFindings } from "./advice/warnings.ts";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "./api.ts";
 import { Binder } from "./bind/binder.ts";
-import { explainingQuotedTexts, hasNeedlessQuotes, resolveQuotes } from "./bind/quoted-names.ts";
+import { hasNeedlessQuotes, resolveQuotes } from "./bind/quoted-names.ts";
 import { throwIfAborted } from "./budget.ts";
 import { hasTagSets, runPlan, sharesColumns } from "./coordinator/execute.ts";
 import { explain, WatchedSteps } from "./coordinator/explain.ts";
@@ -34,10 +34,9 @@ export function executeQuery(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  const result = hasNeedlessQuotes(statement, options)
+  return hasNeedlessQuotes(statement, options)
     ? resolveQuotes(statement, cluster, options).then((resolved) => execute(resolved, cluster, options))
     : execute(statement, cluster, options);
-  return statement.kind === "select" ? explainingQuotedTexts(result, statement, options) : result;
 }
 
 /** The only place where a query starts again. The binder learns each fact once, so the loop ends. */

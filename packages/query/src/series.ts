@@ -148,17 +148,7 @@ function placesOf(texts: readonly string[]): ReadonlyMap<string, number> {
 function requireOne(names: readonly string[], places: ReadonlyMap<string, number>, found: MatchedSeries): void {
   if (!names.every(isExact) || names.some((name) => (found[places.get(name) ?? -1]?.length ?? 0) > 0)) return;
   const message = `no series ${names.slice(0, 3).join(", ")}`;
-  const computed = computationIn(names[0] ?? "");
-  const hint = computed === undefined ? "" : `. To compute, write ${computed}`;
-  throw new RingtideError("PATH_NOT_FOUND", `${message}${hint}`, {
-    details: { paths: names },
-  });
-}
-
-/** Suggests `i + 1` for a path that ends in `i+1`, which parses as one name because names may contain operators. */
-export function computationIn(path: string): string | undefined {
-  const [, name] = /\.(\w+(?:[-+*/%]\w+)+)$/.exec(path) ?? [];
-  return name?.replaceAll(/[-+*/%]/g, " $& ");
+  throw new RingtideError("PATH_NOT_FOUND", message, { details: { paths: names } });
 }
 
 /** Returns the unmatched patterns among the FROM paths, the items and the filter operands. */

@@ -139,7 +139,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
     `SELECT integral(locf(volts) * locf(amps)) ${A} ${RANGE}`,
     [14],
   ],
-  [`SELECT percentile(parts, 0.5) ${A}`, "percentile(x, 50)", `SELECT percentile(parts, 50) ${A}`, [2]],
   [
     `SELECT sum(non_negative_difference(restarted)) ${A} WHERE restarted >= 0`,
     "use increase(restarted)",

@@ -246,24 +246,14 @@ it("a suggestion does not select time as a series if no device of a pattern has 
   expect([rows.map(({ values }) => values), result.notes]).toEqual([[["root.hall.b", 20n, 99]], []]);
 });
 
-it.each([
-  [0.95, [expect.stringContaining("percentile(x, 95)")]],
-  [0.1, []],
-  [95, []],
-])("percentile %d has a hint only if it looks like a fraction", async (percent, notes) => {
-  const sql = `SELECT percentile(temperature, ${percent}) ${ALL}`;
-  expect(await ask(sql, new CountingCluster())).toEqual({ notes, extraRequests: 0 });
-});
-
-it.each([
-  `SELECT avg(locf(power)) ${ALL} WHERE locf(ampz) > 0 ALIGN BY DEVICE`,
-  `SELECT power ${ALL} WHERE ampz > 0 AND state != "power" ALIGN BY DEVICE`,
-  `SELECT count(power) ${ALL} WHERE ampz > 0 HAVING percentile(power, 0.95) > 0 ALIGN BY DEVICE`,
-])("a hint does not hide the note on an unknown name: %s", async (sql) => {
-  const { notes } = await ask(sql);
-  expect(notes).toContainEqual(expect.stringMatching(/^hint: /));
-  expect(notes).toContain("no series match root.hall.*.ampz, did you mean root.hall.*.amps?");
-});
+it.each([`SELECT avg(locf(power)) ${ALL} WHERE locf(ampz) > 0 ALIGN BY DEVICE`])(
+  "a hint does not hide the note on an unknown name: %s",
+  async (sql) => {
+    const { notes } = await ask(sql);
+    expect(notes).toContainEqual(expect.stringMatching(/^hint: /));
+    expect(notes).toContain("no series match root.hall.*.ampz, did you mean root.hall.*.amps?");
+  },
+);
 
 it.each(["power", "*", "count(power)"])("ALIGN BY DEVICE notes an unknown name in WHERE: SELECT %s", async (item) => {
   const { notes } = await ask(`SELECT ${item} ${ALL} WHERE ampz > 0 ALIGN BY DEVICE`);

@@ -67,22 +67,6 @@ describe("a path without a match", () => {
     expect(await notesOf("SELECT * FROM root.empty")).toEqual(["no series match root.empty.*"]);
   });
 
-  it("gets a hint on how to compute if the name contains an operator", async () => {
-    expect(await notesOf("SELECT temperature*2 FROM root.home.kitchen")).toEqual([
-      "no series match root.home.kitchen.temperature*2, did you mean temperature * 2?",
-    ]);
-    expect(await notesOf("SELECT humidity-temperature FROM root.home.*")).toEqual([
-      "no series match root.home.*.humidity-temperature, did you mean humidity - temperature?",
-    ]);
-    expect(await notesOf("SELECT temperature-inside FROM root.home.*")).toEqual([
-      "no series match root.home.*.temperature-inside. To compute, write temperature - inside",
-    ]);
-    await expect(notesOf("SELECT humidity-temperature/2 FROM root.home.kitchen")).rejects.toThrow(
-      "no series root.home.kitchen.humidity-temperature/2. To compute, write humidity - temperature / 2",
-    );
-    await expect(notesOf("SELECT d.hum FROM root.home")).rejects.toThrow(/no series root.home.d.hum$/);
-  });
-
   it("gives at most three notes", async () => {
     const names = ["a", "b", "c", "d", "e"].map((name) => `root.missing${name}`);
     expect(await notesOf(`SELECT * FROM ${names.join(", ")}`)).toHaveLength(3);

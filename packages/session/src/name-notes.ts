@@ -8,15 +8,20 @@ export async function withNotesOnNames(
   { kind, ambiguity }: ParsedStatement,
   running: Promise<StatementResult>,
 ): Promise<StatementResult> {
-  const { note, isWarning = false, hint } = ambiguity ?? {};
+  const { note, isWarning = false, hint, unknownNames } = ambiguity ?? {};
   try {
     const result = await running;
     const foundNothing = kind.startsWith("delete") && result.kind === "done" && result.affected === 0;
     const text = note ?? (foundNothing ? hint : undefined);
-    return text === undefined ? result : withNote(result, isWarning ? warningNote(text) : plainNote(text));
+    const noted = unknownNames === undefined ? result : withNote(result, plainNote(unknownNames));
+    return text === undefined ? noted : withNote(noted, isWarning ? warningNote(text) : plainNote(text));
   } catch (error) {
-    if (!hasCode(error, "PATH_NOT_FOUND") || hint === undefined) throw error;
-    throw new RingtideError(error.code, `${error.message}. ${hint}`, { details: error.details });
+    if (!hasCode(error, "PATH_NOT_FOUND", "NO_PERMISSION", "SQL_SEMANTIC")) throw error;
+    const reasons = [unknownNames, error.code === "PATH_NOT_FOUND" ? hint : undefined].filter(
+      (one) => one !== undefined,
+    );
+    if (reasons.length === 0) throw error;
+    throw new RingtideError(error.code, [error.message, ...reasons].join(". "), { details: error.details });
   }
 }
 

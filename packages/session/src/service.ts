@@ -1,7 +1,7 @@
 import { type ExpiredRows, ROOT_USER, type Served, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
-import { type ParsedStatement, parseInTurns, type Statement, type Syntax } from "@ringtide/sql";
+import type { ParsedStatement, Statement } from "@ringtide/sql";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
 import { lists, type Need } from "./access/needs.ts";
@@ -10,7 +10,6 @@ import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { Alerts } from "./alerts/alerts.ts";
-import { mayHaveAmbiguousQuotes, namesOrTexts } from "./backquotes.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
@@ -34,7 +33,8 @@ import { execute, needsOf } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
-import { existingSeries, hasSeries } from "./templates/search.ts";
+import { existingSeries, type SearchLimits } from "./templates/search.ts";
+import { TypedStatements } from "./typed-statements.ts";
 import { UndoStatements } from "./undo/undo-statements.ts";
 import { WriteGate } from "./write-gate.ts";
 import { Writes } from "./writes.ts";
@@ -64,6 +64,7 @@ export class SessionService {
   readonly #logIns: LogIns;
   readonly #guard: Guard;
   readonly #runner: Runner;
+  readonly #typed: TypedStatements;
   #sweep: Timer;
 
   constructor(options: SessionServiceOptions) {
@@ -71,6 +72,7 @@ export class SessionService {
     this.#logIns = new LogIns(options);
     this.otherMachines = new OtherMachines(options, this.#logIns);
     this.#guard = new Guard(options);
+    this.#typed = new TypedStatements(options, this.#guard, this.quotesKeywords);
     this.#sessions = new OpenSessions({
       ...this.#guard,
       clock: options.clock,
@@ -236,7 +238,7 @@ export class SessionService {
 
   async execute(session: Session, request: StatementRequest): Promise<StatementResult> {
     session.noteStatement(request.statementId);
-    return this.perform(session, await this.parse(session, request.sql), request);
+    return this.perform(session, await this.parse(session, request.sql, request), request);
   }
 
   /** How IoTDB clients name series in this cluster; see `ParseOptions`. */
@@ -244,26 +246,15 @@ export class SessionService {
     return this.#options.cluster.record.formedAtVersion === undefined;
   }
 
-  parse(session: Session, sql: string): Promise<Statement> {
-    const { syntax } = session.dialect;
-    if (!mayHaveAmbiguousQuotes(sql)) return this.#parse(session, sql, syntax);
-    return namesOrTexts(sql, {
-      parse: (resolvesQuotedNames) =>
-        this.#parse(session, sql, resolvesQuotedNames ? syntax : { ...syntax, resolvesQuotedNames }),
-      hasSeries: (patterns) =>
-        hasSeries(this.#options, patterns, this.#guard.rights.viewOf(session.principal.name, lists(patterns))),
-    });
-  }
-
-  #parse({ zone }: Session, sql: string, syntax: Syntax): Promise<ParsedStatement> {
-    const { precision } = this.#options;
-    const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords, checksTimes: true };
-    return parseInTurns(sql, options, this.#options);
+  /** The series that exist may decide what a name means. `request` has the limits for looking them up. */
+  parse(session: Session, sql: string, request?: SearchLimits): Promise<Statement> {
+    return this.#typed.parse(session, sql, request);
   }
 
   /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */
   perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {
-    const running = this.#perform(session, statement, request);
+    const sql = statement.ambiguity?.sql;
+    const running = this.#perform(session, statement, sql === undefined ? request : { ...request, sql });
     return statement.ambiguity === undefined ? running : withNotesOnNames(statement, running);
   }
 
@@ -290,7 +281,7 @@ export class SessionService {
       defaults: this.defaultPolicies,
       user: session.principal.name,
       needs,
-      parse: (sql) => this.parse(session, sql),
+      parse: (sql) => this.parse(session, sql, request),
       execute: run,
     });
   }

@@ -302,16 +302,12 @@ describe("needless double quotes", () => {
   });
 });
 
-describe("double quotes that were read as a text", () => {
-  it("get a hint if a series has that name", async () => {
-    const { notes } = await execute('SELECT n FROM root.plant.d WHERE "is mode" = "set mode"');
-    expect(notes).toEqual([expect.stringMatching(/^hint: "set mode" was read as a text.*`set mode`/)]);
+describe("double quotes in the place of a text", () => {
+  it("are refused if a series has that name", async () => {
+    const error = await refusal(execute('SELECT n FROM root.plant.d WHERE "is mode" = "set mode"'));
+    expect(error).toContain("write 'set mode' for the text, or `set mode` for the series");
+    expect(await refusal(valuesOf('SELECT n FROM root.plant.d WHERE "t in" > "t out"'))).toContain("`t out`");
     for (const condition of ['"is mode" = "a b"', `"set mode" != 'set mode'`])
       expect((await execute(`SELECT n FROM root.plant.d WHERE ${condition}`)).notes).toEqual([]);
-  });
-
-  it("are explained in an error about types", async () => {
-    const error = await refusal(valuesOf('SELECT n FROM root.plant.d WHERE "t in" > "t out"'));
-    expect(error).toMatch(/"t out" was read as a text.*`t out`/);
   });
 });

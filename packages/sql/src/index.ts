@@ -60,15 +60,25 @@ export {
 export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts";
 export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
+export {
+  type AmbiguousNames,
+  findAmbiguousNames,
+  mayHaveAmbiguousNames,
+  type NameScope,
+  type ScopedName,
+  type SignedName,
+} from "./grammar/ambiguous-names.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./grammar/back-quotes.ts";
 export { loadGrammar } from "./grammar/grammar.ts";
+export { operandsOf, pathOfText, type Reading, readingsOf, spacesOf } from "./grammar/name-operators.ts";
 export { textLiteral } from "./grammar/operand.ts";
 export { NO_RENAMING } from "./grammar/refused.ts";
 export { KEYWORDS } from "./grammar/tokens.ts";
-export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
+export { findNamesInTurns, findNamesToBytes, PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
 export { needsQuotedNames, parse, parseStored } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
+export { refusalAt, SpacedText } from "./spaced-text.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";

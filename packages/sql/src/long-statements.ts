@@ -1,6 +1,7 @@
 import { type Clock, type Compute, type ComputeTask, Pacer } from "@ringtide/common";
 import type { ParseOptions, Statement } from "./ast/ast.ts";
 import { bytesOfTree, treeOfBytes } from "./ast/tree-bytes.ts";
+import { type AmbiguousNames, findAmbiguousNames } from "./grammar/ambiguous-names.ts";
 import { parse } from "./parse.ts";
 
 /** Longer statements are parsed in a worker thread, because the longest would block the event loop for 1 s. */
@@ -9,6 +10,11 @@ const LONG_STATEMENT = 32_768;
 interface ParseInput {
   readonly sql: string;
   readonly options: ParseOptions;
+}
+
+interface Threads {
+  readonly compute: Compute;
+  readonly clock: Clock;
 }
 
 export const PARSE_STATEMENT: ComputeTask<ParseInput, Uint8Array> = {
@@ -24,9 +30,21 @@ export function parseToBytes({ sql, options }: ParseInput): Uint8Array {
 export async function parseInTurns(
   sql: string,
   options: ParseOptions,
-  { compute, clock }: { readonly compute: Compute; readonly clock: Clock },
+  { compute, clock }: Threads,
 ): Promise<Statement> {
   if (sql.length <= LONG_STATEMENT) return parse(sql, options);
   const bytes = await compute.run(PARSE_STATEMENT, { sql, options });
   return (await treeOfBytes(bytes, new Pacer(clock))) as Statement;
+}
+
+const FIND_NAMES: ComputeTask<string, Uint8Array> = { module: import.meta.url, name: "findNamesToBytes" };
+
+export function findNamesToBytes(sql: string): Uint8Array {
+  return bytesOfTree(findAmbiguousNames(sql));
+}
+
+/** Like `findAmbiguousNames`, but does not block the event loop for long. */
+export async function findNamesInTurns(sql: string, { compute, clock }: Threads): Promise<AmbiguousNames | undefined> {
+  if (sql.length <= LONG_STATEMENT) return findAmbiguousNames(sql);
+  return (await treeOfBytes(await compute.run(FIND_NAMES, sql), new Pacer(clock))) as AmbiguousNames | undefined;
 }

@@ -8,13 +8,21 @@ import { ambiguous, checkNames, hintOn, isUnquotedName, noteOn } from "./grammar
 import { refusalOf } from "./grammar/refused.ts";
 import { type ScanOptions, scan } from "./grammar/scan.ts";
 import { isCutShort, type StoredReading } from "./grammar/stored-names.ts";
-import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./grammar/tokens.ts";
+import {
+  explain,
+  Fault,
+  K,
+  lengthOf,
+  MAX_STATEMENT_LENGTH,
+  quote,
+  RootPath,
+  Semicolon,
+  shorten,
+  Word,
+} from "./grammar/tokens.ts";
 import { withoutPasswords, withoutPasswordsIn } from "./passwords.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { withAdviceOnDate } from "./time/typed-times.ts";
-
-/** The maximum length of a statement, in UTF-16 code units. */
-const MAX_LENGTH = 1_048_576;
 
 /**
  * Parses one statement, optionally followed by a semicolon. Throws a RingtideError (SQL_SYNTAX, SQL_SEMANTIC,
@@ -28,7 +36,7 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
 
 /** Parses the text of a stored continuous query or alert. Without `hasWholeNames`, names end as they did up to 0.4.0. */
 export function parseStored(sql: string, options: ParseOptions, hasWholeNames: boolean): ParsedStatement {
-  return parseWith((text, how) => readStored(text, how, hasWholeNames).statement, sql, options);
+  return parseWith((text, how) => readStored(text, how, hasWholeNames).statement, sql, { ...options, isStored: true });
 }
 
 type Read = (sql: string, options: ParseOptions & ScanOptions) => ParsedStatement;
@@ -36,7 +44,7 @@ type Read = (sql: string, options: ParseOptions & ScanOptions) => ParsedStatemen
 function parseWith(read: Read, sql: string, options: ParseOptions): ParsedStatement {
   const { syntax = OWN_SYNTAX } = options;
   try {
-    if (sql.length > MAX_LENGTH) throw tooLong(sql);
+    if (sql.length > MAX_STATEMENT_LENGTH) throw tooLong(sql);
     const statement = read(sql, options);
     // A table scan backquotes every field, and must find the series `level` in clusters of any age.
     const isTableScan = statement.kind === "select" && statement.rowMarker !== undefined;
@@ -150,14 +158,14 @@ function parseOtherwise(
   options: ParseOptions,
   { keepsBackslashes, escapesQuotes }: Syntax,
 ): Statement | undefined {
-  if (!keepsBackslashes || !escapesQuotes || sql.length > MAX_LENGTH || !/\\['"]/.test(sql)) return undefined;
+  if (!keepsBackslashes || !escapesQuotes || sql.length > MAX_STATEMENT_LENGTH || !/\\['"]/.test(sql)) return undefined;
   const statement = orFault(() => read(sql, { ...options, endsAtBackslashes: true }));
   return statement instanceof Fault ? undefined : statement;
 }
 
 /** Builds the error for an oversized statement. If one string is the cause, the error points at it. */
 function tooLong(sql: string): Fault {
-  const message = `the statement has ${sql.length} characters, but the limit is ${MAX_LENGTH}`;
+  const message = `the statement has ${sql.length} characters, but the limit is ${MAX_STATEMENT_LENGTH}`;
   // A string that makes up more than half of the statement covers its middle, so look for the quotes around that.
   const middle = sql.length >>> 1;
   const from = Math.max(sql.lastIndexOf("'", middle), sql.lastIndexOf('"', middle)) + 1;
@@ -260,8 +268,7 @@ function adviceOnJoin(tokens: readonly IToken[]): string | undefined {
 function adviceOnStandardSql(pair: string): string | undefined {
   if (pair === ") OVER")
     return "OVER must directly follow an aggregate, as in sum(s1) OVER (), and is not available to IoTDB clients";
-  if (pair === "( SELECT") return "a subquery is allowed only in FROM";
-  return /[-+*/%]CASE WHEN$/.test(pair) ? "put spaces around operators" : undefined;
+  return pair === "( SELECT" ? "a subquery is allowed only in FROM" : undefined;
 }
 
 /** Returns advice for a word that InfluxQL allows in this position. */

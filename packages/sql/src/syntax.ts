@@ -17,6 +17,11 @@ export interface Syntax {
   readonly quotesSigns: boolean;
   /** In expressions, `+ - * / %` end a name, so `a-b` is a subtraction. Otherwise they are part of names. */
   readonly signsEndNames: boolean;
+  /**
+   * The catalog decides whether `a-b` is a name (see `findAmbiguousNames`). A text in double quotes that names a series is
+   * refused, and so is `percentile(x, 0.95)`.
+   */
+  readonly refusesAmbiguity: boolean;
   /** INSERT may name a column several times. */
   readonly allowsTwins: boolean;
   /** A year is 365 days, and months may be added to a time. */
@@ -62,6 +67,7 @@ export const OWN_SYNTAX: Syntax = {
   selectsTexts: false,
   quotesSigns: false,
   signsEndNames: false,
+  refusesAmbiguity: true,
   allowsTwins: false,
   yearsHaveDays: false,
   followsCalendar: true,

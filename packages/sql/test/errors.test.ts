@@ -71,8 +71,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["SELECT unheard_of(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SHOW FUNCTIONS lists all"],
   ["SELECT root.sg.s1 FROM root.sg", "SQL_SEMANTIC", "1:8", "relative to the paths in FROM"],
   ["SELECT count(s1), s2 FROM root.sg", "SQL_SEMANTIC", "1:19", "cannot be selected together"],
-  ["SELECT sum(s1)/60/count(s1) FROM root.sg", "SQL_SEMANTIC", "1:16", "put spaces around operators"],
-  ["SELECT s1*CASE WHEN s2 THEN 1 END FROM root.sg", "SQL_SYNTAX", "1:16", "put spaces around operators"],
   ["SELECT sum(s1) AS a, a * 2 FROM root.sg", "SQL_SEMANTIC", "1:22", "to compute with the alias"],
   ["SELECT sum(s1) OVER (ORDER BY time) FROM root.sg", "SQL_SYNTAX", "1:22", "use moving_average(x, 1h)"],
   ["SELECT sum(s1) OVER w FROM root.sg", "SQL_SYNTAX", "1:16", "as in sum(s1) OVER ()"],

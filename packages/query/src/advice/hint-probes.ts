@@ -16,7 +16,6 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import type { Binder } from "../bind/binder.ts";
 import { readPaths } from "../bind/read-paths.ts";
 import { batchBytes } from "../columns.ts";
-import { Catalog } from "../coordinator/catalog.ts";
 import { QueryRun } from "../coordinator/reply.ts";
 import type { Finding } from "../findings.ts";
 import type { Plan, RowColumn, Rows } from "../model.ts";
@@ -156,11 +155,6 @@ export class Probes {
     } finally {
       await run.close();
     }
-  }
-
-  /** True if there is a series at or below one of the patterns. */
-  hasSeries(patterns: readonly string[]): Promise<boolean> {
-    return this.#attempt(async (run) => await new Catalog(run).hasSeries(patterns));
   }
 
   /** Adds notes about the names that no device of FROM has. Returns true if there are any. */

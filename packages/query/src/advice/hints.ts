@@ -98,11 +98,10 @@ interface Inspection {
 export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise<PlanRows> {
   if (run.options.sql === undefined || !run.rules.hasNotes) return runPlan(run, plan, NOTES_OBSERVER);
   const select = binder.statement;
-  const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   const decreases = suspects?.hasCounters === true ? new DecreaseObserver(run) : undefined;
   return runPlan(run, plan, decreases ?? NOTES_OBSERVER).then(async (rows) => {
-    const hints = fraction === undefined ? [] : [hintNote(hintOnFraction(fraction))];
+    const hints: Note[] = [];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
       const checked = { run, select, probes: new Probes(run, binder), plan };
@@ -178,17 +177,6 @@ function readsConsecutivePoints(call: Call): boolean {
   return (
     isChoice(call.function) && call.function !== "over" && !callsIn(call).some((inner) => isAggregate(inner.function))
   );
-}
-
-/** Other databases write 0.95 for the 95th percentile. */
-function isPercentileOfFraction({ function: name, parameters }: Call): boolean {
-  const percent = name === "percentile" ? Number(parameters?.get("percent")) : 0;
-  return percent >= 0.5 && percent < 1;
-}
-
-function hintOnFraction({ parameters }: Call): string {
-  const percent = rounded(100 * Number(parameters?.get("percent")));
-  return `percentile takes a percentage, so for ${percent}% use percentile(x, ${percent})`;
 }
 
 function isMean(call: Call): boolean {

@@ -3,9 +3,7 @@
  * schema, or from the points that operators report while the query runs.
  */
 
-import { quotedNode, withoutNeedlessQuotes } from "@ringtide/common";
-import { formatTimestamp, levelsOf, type SelectStatement } from "@ringtide/sql";
-import { adviceOnQuotedText, doubleQuotedTexts } from "../bind/quoted-names.ts";
+import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { hintNote, type Note } from "../note.ts";
@@ -27,7 +25,6 @@ import {
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
 const STATEMENT_CHECKS: readonly StatementCheck[] = [
-  hintOnQuotedText,
   hintOnLocfOfRows,
   hintOnEndedHistory,
   hintOnSubqueryColumns,
@@ -44,23 +41,6 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
     if (hint !== undefined) hints.push(hint);
   }
   return hints;
-}
-
-function hintOnQuotedText({ run, select, probes }: CheckedSelect): Promise<string | undefined> | undefined {
-  const texts = doubleQuotedTexts(select, run.options);
-  if (texts.length === 0) return undefined;
-  const levels = levelsOf(select);
-  const { from } = levels.at(-1) as SelectStatement;
-  const find = async (): Promise<string | undefined> => {
-    for (const text of texts) {
-      const paths = from.map((path) => `${path.text}.${quotedNode(text)}`);
-      const isAlias = levels[1]?.items.some(({ alias }) => alias === text) === true;
-      if (isAlias || (await probes.hasSeries([...new Set([...paths, ...paths.map(withoutNeedlessQuotes)])])))
-        return `${adviceOnQuotedText(text)}. For the text, use single quotes`;
-    }
-    return undefined;
-  };
-  return find();
 }
 
 /** The note for each kind of finding. A hint goes only to callers that accept hints. */

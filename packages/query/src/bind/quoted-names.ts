@@ -3,27 +3,13 @@
  * one a statement means. The lookups see only the series that the user may read.
  */
 
-import { quotedNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
-import {
-  callsIn,
-  expressionsOf,
-  levelsOf,
-  mapExpressions,
-  mapSeries,
-  type PathText,
-  type SelectStatement,
-  seriesIn,
-} from "@ringtide/sql";
-import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
+import { withoutNeedlessQuotes } from "@ringtide/common";
+import { expressionsOf, mapExpressions, mapSeries, type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { OWN_RULES, type QueryCluster, type QueryOptions, type QueryStatement } from "../api.ts";
 import { Catalog } from "../coordinator/catalog.ts";
 import { choiceOf, patternsOfPath } from "../plan/select.ts";
 import { bindClauses, outlineOf } from "./clauses.ts";
 import { measurementsIn, namesOf } from "./names.ts";
-import { isTypeError } from "./type-choice.ts";
-
-/** Each text costs a request. */
-const MAX_CHECKED_TEXTS = 3;
-const MAX_NAME_LENGTH = 256;
 
 /** Front ends take their paths from the schema, and give them no place in a text. */
 function isNeedlesslyQuoted({ text, place, isTag }: PathText): boolean {
@@ -92,45 +78,4 @@ export async function resolveSelectQuotes(
 
 function unquoted(path: PathText): PathText {
   return { ...path, text: withoutNeedlessQuotes(path.text) };
-}
-
-/** Returns the text constants of a query that the user wrote in double quotes. */
-export function doubleQuotedTexts(select: SelectStatement, { sql = "" }: QueryOptions): readonly string[] {
-  if (!sql.includes('"')) return [];
-  const texts = expressionsOf(select)
-    .flatMap(callsIn)
-    .filter(({ function: name }) => name !== "in" && name !== "not in")
-    .flatMap(({ inputs }) => inputs)
-    .flatMap((input) => (input.kind === "constant" && input.value.kind === "text" ? input.value.value : []));
-  return [...new Set(texts)]
-    .filter((text) => text !== "" && text.length <= MAX_NAME_LENGTH)
-    .slice(0, MAX_CHECKED_TEXTS)
-    .filter((text) => sql.includes(quotedNode(text)) && !sql.includes(`'${text}'`));
-}
-
-export function adviceOnQuotedText(text: string): string {
-  return `${quotedNode(text)} was read as a text: for the series of that name, write \`${text.replaceAll("`", "``")}\``;
-}
-
-/** Adds advice to an error about types that a double-quoted text may have caused. Replicas may raise it with the rows. */
-export function explainingQuotedTexts(
-  result: Promise<QueryResult>,
-  select: SelectStatement,
-  options: QueryOptions,
-): Promise<QueryResult> {
-  const texts = levelsOf(select).flatMap((level) => doubleQuotedTexts(level, options));
-  if (texts.length === 0 || !(options.rules ?? OWN_RULES).hasNotes) return result;
-  const explain = (error: unknown): never => {
-    if (!(error instanceof RingtideError) || !isTypeError(error)) throw error;
-    const { code, message, details } = error;
-    throw new RingtideError(code, [message, ...texts.map(adviceOnQuotedText)].join(". "), { details, cause: error });
-  };
-  return result.then((rows) => {
-    const batches = rows.batches[Symbol.asyncIterator]();
-    const iterator: typeof batches = {
-      next: () => batches.next().catch(explain),
-      return: async () => (await batches.return?.()) ?? { done: true, value: undefined },
-    };
-    return { ...rows, batches: { [Symbol.asyncIterator]: () => iterator } };
-  }, explain);
 }

@@ -75,7 +75,7 @@ export class Catalog {
   /** Returns, for each pattern, one series for each measurement, type and group. Its `number` counts such series. */
   async types(
     patterns: readonly string[],
-    pathTags: PathTags,
+    pathTags?: PathTags,
   ): Promise<ReadonlyMap<string, readonly ResolvedSeries[]>> {
     const fragment = plainFragment(this.#run, { patterns, range: ALL_TIMES }, { kind: "countTypes" });
     const found = new Map<string, ResolvedSeries[]>(patterns.map((pattern) => [pattern, []]));

@@ -2,7 +2,6 @@
 
 import { editDistance, PathPattern, splitPath } from "@ringtide/common";
 import type { Note } from "../note.ts";
-import { computationIn } from "../series.ts";
 import { Catalog } from "./catalog.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS } from "./tag-lists.ts";
@@ -60,15 +59,11 @@ export async function noteOn(run: QueryRun, pattern: PathPattern): Promise<Note 
   if (depth === nodes.length && pattern.isExact) return undefined;
   const name = isBelow ? exact.slice(0, depth + 1).join(".") : pattern.text;
   const there = new Set(around.flatMap((path) => (agreeing(nodes, path) === depth ? (path[depth] ?? []) : [])));
-  const computed = isBelow ? undefined : computationIn(name);
-  if (computed?.split(" ").every((part) => /^(?:\W|\d+$)/.test(part) || there.has(part)))
-    return noMatch(`no series match ${name}, did you mean ${computed}?`, name);
   const meant = closestName(nodes[depth], there);
   const better = meant === undefined ? undefined : nodes.with(depth, meant).slice(0, isBelow ? depth + 1 : undefined);
   const hint = better === undefined ? "" : `, did you mean ${better.join(".")}?`;
   const text = `no series ${isBelow ? "below" : "match"} ${name}${hint}`;
-  const advice = computed === undefined ? "" : `${better === undefined ? "." : ""} To compute, write ${computed}`;
-  return noMatch(text + advice, isBelow ? undefined : name);
+  return noMatch(text, isBelow ? undefined : name);
 }
 
 /** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */

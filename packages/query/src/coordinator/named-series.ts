@@ -48,6 +48,20 @@ export async function findMeasurements(
   return new Map(Array.from(found, ([name, variants]) => [name, Array.from(variants.values())]));
 }
 
+/** Returns the patterns that match a series or an alias. The responses do not grow with a fleet. */
+export async function findMatchingPatterns(
+  all: readonly string[],
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<ReadonlySet<string>> {
+  const found = new Set<string>();
+  for (const patterns of batchesByPath(all, PATHS_AT_ONCE, (path) => path)) {
+    for (const [pattern, series] of await Catalog.ask(cluster, options, (catalog) => catalog.types(patterns)))
+      if (series.length > 0) found.add(pattern);
+  }
+  return found;
+}
+
 function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {
   return { path, measurement: splitSeries(path).measurement, ...typedAs(type) };
 }

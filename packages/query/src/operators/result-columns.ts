@@ -5,7 +5,7 @@ import { DEVICE_KEY, isAggregate, LEVEL_KEY, PATH_TAG } from "@ringtide/sql";
 import { DataType, typeName } from "@ringtide/tsfile";
 import { keyNamesOf } from "../bound-select.ts";
 import type { ResultInput, ResultNames, ResultsMerge, RowColumn, Rows } from "../model.ts";
-import { computationIn, sourceOfColumn } from "../series.ts";
+import { sourceOfColumn } from "../series.ts";
 import { checkAlias } from "./columns.ts";
 
 /** Stands for `SELECT *`. Unlike `*` in an expression, it includes the device and the tags. */
@@ -195,8 +195,5 @@ function findColumn(columns: readonly InnerColumn[], text: string): InnerColumn 
 function adviceOnMissing(name: string): string {
   if (isSameName(name, "device")) return "Add ALIGN BY DEVICE to the subquery";
   if (name.toLowerCase() === "time") return "To aggregate the time, select time AS t in the subquery";
-  const computed = computationIn(`.${name}`);
-  return computed === undefined
-    ? "Select it in the subquery, or name a column with AS"
-    : `To compute, write ${computed}`;
+  return "Select it in the subquery, or name a column with AS";
 }

@@ -6,6 +6,7 @@ import {
   Deadline,
   encodedMessage,
   type GroupNumber,
+  Pacer,
   type PathPattern,
   type ReadMessage,
   slotOf,
@@ -15,8 +16,11 @@ import type { EngineReader, Expired } from "@ringtide/engine";
 import {
   executeQuery,
   FragmentMemory,
+  findMatchingPatterns,
   lastNamesCache,
+  parseWithCatalog,
   type QueryCluster,
+  type QueryOptions,
   type QueryResult,
   type QueryStatement,
   type ResultSet,
@@ -24,7 +28,7 @@ import {
   type ScanThreads,
 } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
-import { parse } from "@ringtide/sql";
+import { findAmbiguousNames, mayHaveAmbiguousNames, type ParsedStatement, parse, type Syntax } from "@ringtide/sql";
 import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { NaiveReader, type NaiveSeries } from "./naive-reader.ts";
 
@@ -151,8 +155,7 @@ export class TestCluster implements QueryCluster {
     dialect: DialectName = "ringtide",
   ): Promise<QueryResult> {
     const { syntax, rules } = DIALECTS[dialect];
-    const statement = typeof sql === "string" ? (parse(sql, { precision: "ms", zone, syntax }) as QueryStatement) : sql;
-    return await executeQuery(statement, this, {
+    const options: QueryOptions = {
       now: 1000n,
       maxMemoryBytes: this.maxMemoryBytes,
       deadline: new Deadline(this.clock, 1000),
@@ -160,14 +163,26 @@ export class TestCluster implements QueryCluster {
       precision: "ms",
       zone,
       rules,
-      sql: this.givesHints && typeof sql === "string" ? sql : undefined,
       lastNames: this.lastNames,
       takesPoints: this.takesPoints,
       mixesDevices: this.mixesDevices,
       listsDevices: this.listsDevices,
       computesHere: this.computesHere,
       maxFleetColumns: this.maxFleetColumns,
-    });
+    };
+    if (typeof sql !== "string") return await executeQuery(sql, this, options);
+    const statement = await this.#parse(sql, syntax, options);
+    const text = this.givesHints ? (statement.ambiguity?.sql ?? sql) : undefined;
+    return await executeQuery(statement as QueryStatement, this, { ...options, sql: text });
+  }
+
+  async #parse(sql: string, syntax: Syntax, options: QueryOptions): Promise<ParsedStatement> {
+    const parseText = (text: string, seriesInQuotes?: readonly number[]): ParsedStatement =>
+      parse(text, { precision: "ms", zone: options.zone, syntax, seriesInQuotes });
+    const names = syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql) ? findAmbiguousNames(sql) : undefined;
+    if (names === undefined) return parseText(sql);
+    const matching = (patterns: readonly string[]) => findMatchingPatterns(patterns, this, options);
+    return await parseWithCatalog(sql, names, { parse: parseText, matching, pacer: new Pacer(this.clock) });
   }
 
   /** Column names and all rows. */

@@ -263,13 +263,15 @@ async function parseAndPerform(
   request: ExecuteRequest,
   signal: AbortSignal,
 ): Promise<{ readonly statement: Statement; readonly result: StatementResult }> {
-  const statement = await sessions.parse(session, request.sql);
+  const { timeoutMs } = request;
+  const consistency = consistencyOf(request.consistency);
+  const statement = await sessions.parse(session, request.sql, { consistency, timeoutMs, signal });
   const result = await sessions.perform(session, statement, {
     sql: request.sql,
     statementId: request.statementId,
     numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
-    timeoutMs: request.timeoutMs,
-    consistency: consistencyOf(request.consistency),
+    timeoutMs,
+    consistency,
     takesPoints: request.takesLastPoints && request.knowsLaterTypes,
     mixesDevices: request.takesDeviceRuns,
     takesHints: request.takesHints,

@@ -25,7 +25,7 @@ export async function prepareDownload(
   const { sessions, cluster } = node;
   const { sql, timeoutMs, consistency } = asked;
   const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
-  const statement = await sessions.parse(session, sql);
+  const statement = await sessions.parse(session, sql, { consistency, timeoutMs, signal });
   if (!changesNothing(statement))
     throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
   if (asked.format !== "xlsx") return statement;
@@ -78,7 +78,7 @@ export class SqlRoute implements UserRoute<Caller> {
     const numbers = this.#unusedNumbers.pop() ?? { session: randomId(random), sequence: 0 };
     try {
       const session = sessions.requestSession({ session: numbers.session, principal, zone: asked.zone });
-      const statement = prepared ?? (await sessions.parse(session, sql));
+      const statement = prepared ?? (await sessions.parse(session, sql, { consistency, timeoutMs, signal }));
       if (prepared === undefined && request.method === "GET" && !changesNothing(statement))
         return this.#needsPost(request);
       const sequence = ++numbers.sequence;

@@ -2,6 +2,7 @@ import type { ClusterApi } from "@ringtide/cluster";
 import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
 import {
   executeQuery,
+  findMatchingPatterns,
   findMeasurements,
   findNamedSeries,
   type QueryCluster,
@@ -11,6 +12,7 @@ import {
 import { type ColumnBatch, type Typed, valuesIn } from "@ringtide/tsfile";
 import type { View } from "../access/view.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { StatementRequest } from "../requests.ts";
 
 export type SearchOptions = Pick<
   SessionServiceOptions,
@@ -84,7 +86,7 @@ export async function* rowsFound(
 
 /** Returns the types of the exact paths that name a series or an alias. Asks the leaders, ignoring privileges. */
 export function existingSeries(search: SearchOptions, paths: readonly string[]): Promise<ReadonlyMap<string, Typed>> {
-  return askLeaders(search, undefined, (cluster, options) => findNamedSeries(paths, cluster, options));
+  return askReplicas(search, undefined, (cluster, options) => findNamedSeries(paths, cluster, options));
 }
 
 /** True if one of the patterns matches a visible series. */
@@ -93,25 +95,46 @@ export async function hasSeries(
   patterns: readonly string[],
   visible: View | undefined,
 ): Promise<boolean> {
-  const found = await askLeaders(search, visible, (cluster, options) => findMeasurements(patterns, cluster, options));
+  const found = await askReplicas(search, visible, (cluster, options) => findMeasurements(patterns, cluster, options));
   return found.size > 0;
 }
 
-async function askLeaders<T>(
+async function askReplicas<T>(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
   visible: View | undefined,
   ask: (cluster: QueryCluster, options: QueryOptions) => Promise<T>,
+  { consistency = "strong", timeoutMs = 0, signal: outer }: SearchLimits = {},
 ): Promise<T> {
-  const deadline = new Deadline(clock, queryTimeoutMs);
+  const deadline = new Deadline(clock, timeoutMs > 0 ? timeoutMs : queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
-  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
+  const onGone = (): void => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
+  outer?.addEventListener("abort", onGone, { once: true });
+  const how = { consistency, deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
     return await cluster.data.read(how, (view) => ask(view, options));
   } finally {
+    outer?.removeEventListener("abort", onGone);
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }
+}
+
+/** The limits of the request for which a search runs. */
+export interface SearchLimits {
+  readonly consistency?: StatementRequest["consistency"];
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns the patterns that match a visible series. */
+export function matchingPatterns(
+  search: SearchOptions,
+  patterns: readonly string[],
+  visible: View | undefined,
+  limits: SearchLimits,
+): Promise<ReadonlySet<string>> {
+  return askReplicas(search, visible, (cluster, options) => findMatchingPatterns(patterns, cluster, options), limits);
 }
 
 /** Returns the first path of `pathsFound` that passes the test. */

@@ -582,6 +582,10 @@ export interface ParseOptions {
    * sets it for INSERT and DELETE.
    */
   readonly needsUniqueTimes?: boolean;
+  /** Set by `parseStored`. A stored statement keeps the meaning that it was created with, so it is never ambiguous. */
+  readonly isStored?: boolean;
+  /** The offsets of the tokens in double quotes that name a series or column. Such a token is refused as a text. */
+  readonly seriesInQuotes?: readonly number[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
   readonly onDoubtfulTime?: (message: string, place: Place) => void;
 }
@@ -596,6 +600,10 @@ export type ParsedStatement = Statement & {
 interface Ambiguity {
   /** Set if the statement was parsed without `resolvesQuotedNames`, because of the series that exist. */
   readonly hasBackquotedTexts?: true;
+  /** The text that was parsed and that positions refer to, if the catalog showed that some signs are operators. */
+  readonly sql?: string;
+  /** Names both readings of the texts such as `a-b` for which neither exists. */
+  readonly unknownNames?: string | undefined;
   /** Tells the user about a guess that may be wrong. */
   readonly note?: string | undefined;
   /** True if the guess has lasting effects, or affects other names too. */

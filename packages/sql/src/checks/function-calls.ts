@@ -6,6 +6,7 @@ import type { FunctionEntry, ParameterEntry } from "../catalogue/entry.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "../catalogue/functions.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "../grammar/operand.ts";
 import { excerpt, Fault, isText, locate, quote, refuse } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 import { amountPerTick } from "../time/max-rate.ts";
 import { parseDuration, parseInt64 } from "../time/times.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
@@ -44,7 +45,6 @@ function refuseUnknown(word: IToken): never {
     const hint = "for the last point of a series, use SELECT LAST s1 FROM …";
     throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}; ${hint}`, [], broken);
   }
-  if (/[-+*/%]/.test(typed)) refuse(place, `unknown function ${quote(typed)}: put spaces around operators`, broken);
   const similar = similarFunctions(typed);
   const hint = similar.length === 0 ? "SHOW FUNCTIONS lists all functions" : `did you mean ${similar.join(" or ")}?`;
   throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}: ${hint}`, similar, broken);
@@ -177,6 +177,7 @@ function positionalOf(
     const rollover = entryOf(name).reads !== "steps" ? "" : `. For a rollover, write ${name}(s, 'rollover'='65536')`;
     throw new Fault("SQL_SEMANTIC", place, `the maximum age needs a unit, as in ${name}(s, 5m)${rollover}`);
   }
+  if (isNumber && name === "percentile") checkPercent(operand.text, place, options);
   if (isNumber) return { key, place, value: operand.text, text: operand.text };
   const isDuration = parameters?.[key]?.isDuration === true;
   if (!isDuration || operand.kind !== "series" || !isSpan(operand)) {
@@ -199,6 +200,18 @@ function positionalOf(
     );
   const nanosPerTick = TICKS_PER_MS.ns / TICKS_PER_MS[options.precision];
   return { key, place, text, value: String(Number(nanos) / Number(nanosPerTick)) };
+}
+
+/** Other databases write 0.95 for the 95th percentile. */
+function checkPercent(text: string, place: Place, { syntax = OWN_SYNTAX, isStored }: ParseOptions): void {
+  const percent = Number(text);
+  if (!syntax.refusesAmbiguity || isStored === true || percent <= 0 || percent >= 1) return;
+  const scaled = Number((100 * percent).toPrecision(15));
+  const asFraction = scaled < 1 ? `'percent'='${scaled}'` : String(scaled);
+  refuse(
+    place,
+    `${percent} is ambiguous, because percentile takes a percentage: write percentile(x, ${asFraction}) for ${scaled}%, or percentile(x, 'percent'='${percent}') for ${percent}%`,
+  );
 }
 
 /** `3`, or `KEEP > 3`. */

@@ -17,6 +17,7 @@ import {
   K,
   lengthOf,
   locate,
+  NAMES_SERIES,
   quote,
   RootPath,
   SingleQuoted,
@@ -159,6 +160,7 @@ export function literalOf(operand: Operand, options: ParseOptions): Literal {
     case "word":
       return wordLiteral(operand.token);
     case "string":
+      if (operand.token.payload === NAMES_SERIES) throw ambiguousText(operand.token);
       return textLiteral(unquote(operand.token), options);
     case "integer":
     case "decimal":
@@ -173,6 +175,14 @@ export function literalOf(operand: Operand, options: ParseOptions): Literal {
     case "call":
       throw new Fault("SQL_SEMANTIC", operand.place, "a value was expected, not an expression");
   }
+}
+
+function ambiguousText(token: IToken): Fault {
+  const name = shorten(unquote(token));
+  const text = `'${name.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
+  const series = `\`${name.replaceAll("`", "``")}\``;
+  const message = `${shorten(token.image)} is ambiguous, because a series or column has that name: write ${text} for the text, or ${series} for the series`;
+  return new Fault("SQL_SEMANTIC", placeOf(token), message.replaceAll("\n", "\\n"));
 }
 
 /** Like `literalOf`, but keeps the source text if it differs from the value. A TEXT series stores that text. */

@@ -85,5 +85,5 @@ export function noteOn(sql: string, joined: readonly IToken[]): string | undefin
 
 /** Explains why a statement with this name may have failed, or found nothing. */
 export function hintOn({ image }: IToken): string {
-  return `${quote(image)} was read as one path: put an ordinary space before a comment or an operator`;
+  return `${quote(image)} was read as one path: put an ordinary space before a comment, and write AND for &&`;
 }

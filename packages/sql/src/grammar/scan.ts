@@ -22,6 +22,7 @@ import {
   K,
   keywordOf,
   lengthOf,
+  NAMES_SERIES,
   OpenRound,
   quote,
   REASSIGN_WORDS,
@@ -37,7 +38,7 @@ const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
 const BYTES = /[Xx]'[^']*'/y;
 
 export interface ScanOptions
-  extends Pick<ParseOptions, "syntax" | "quotesKeywords">,
+  extends Pick<ParseOptions, "syntax" | "quotesKeywords" | "seriesInQuotes">,
     Pick<TextSyntax, "endsAtBackslashes"> {
   /** Set for a stored statement. */
   readonly storedReading?: StoredReading;
@@ -53,6 +54,10 @@ interface Scanned {
 export function scan(text: string, options: ScanOptions): Scanned {
   const scanned = new Scanner(text, options).scan();
   if ((options.syntax ?? OWN_SYNTAX).hasLocalTime) markTimes(scanned.tokens);
+  if (options.seriesInQuotes !== undefined) {
+    const offsets = new Set(options.seriesInQuotes);
+    for (const token of scanned.tokens) if (offsets.has(token.startOffset)) token.payload = NAMES_SERIES;
+  }
   return scanned;
 }
 
@@ -74,6 +79,7 @@ class Scanner {
   readonly #quotesKeywords: boolean | undefined;
   readonly #namesKeepQuotes: boolean;
   readonly #hasAlerts: boolean;
+  readonly #deletesRows: boolean;
   readonly #resolvesQuotedNames: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
@@ -104,6 +110,7 @@ class Scanner {
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
     this.#hasAlerts = syntax.hasAlerts;
+    this.#deletesRows = syntax.deletesRows;
     this.#resolvesQuotedNames = syntax.resolvesQuotedNames;
     this.#paths = paths;
     this.#expressions = expressions;
@@ -205,7 +212,8 @@ class Scanner {
    */
   #operatorAt(at: number): IToken | undefined {
     const sign = this.#text.charAt(at);
-    if (!this.#isComputed || (sign !== "*" && sign !== "/" && sign !== "%")) return undefined;
+    const isInExpression = this.#isComputed || (this.#isDeletionCondition && this.#deletesRows);
+    if (!isInExpression || (sign !== "*" && sign !== "/" && sign !== "%")) return undefined;
     const last = this.#tokens.at(-1);
     const type = symbolOf(sign);
     if (last === undefined || type === undefined || this.#text.startsWith("/*", at)) return undefined;

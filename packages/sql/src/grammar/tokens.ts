@@ -2,6 +2,9 @@ import { type ErrorCode, type QueryRule, RingtideError, withoutTokens } from "@r
 import { createToken, type IToken, type TokenType } from "chevrotain";
 import type { Place } from "../ast/ast.ts";
 
+/** In UTF-16 code units. */
+export const MAX_STATEMENT_LENGTH = 1_048_576;
+
 /** Shortens a piece of input for a message, to at most 40 characters. */
 export function shorten(text: string): string {
   return text.length > 40 ? `${withoutTokens(text).slice(0, 37)}...` : text;
@@ -408,6 +411,8 @@ export const SingleQuoted = single("SingleQuoted");
 export const DoubleQuoted = single("DoubleQuoted");
 /** The payload of a DoubleQuoted token that was written in backquotes, and so is a name wherever one is allowed. */
 export const BACKQUOTED: unique symbol = Symbol("backquoted");
+/** The payload of a DoubleQuoted token that is in `ParseOptions.seriesInQuotes`. */
+export const NAMES_SERIES: unique symbol = Symbol("names a series");
 /** `'k'` in `top_k(s, 'k'='2')`. The grammar, not the scanner, distinguishes it from other strings. */
 export const ParameterKey = createToken({ name: "ParameterKey" });
 /** `X'CAFE'`. */

@@ -3,7 +3,7 @@ import type { Config } from "@ringtide/common";
 import { COMPACT_FILES, compactFiles, ENCODE_MEMTABLE, encodeMemtable } from "@ringtide/engine";
 import { AGGREGATE_TASK, aggregateTask } from "@ringtide/query";
 import { CHECK_RECORDS, checkRecords } from "@ringtide/raftlog";
-import { PARSE_STATEMENT, parseToBytes } from "@ringtide/sql";
+import { findNamesToBytes, PARSE_STATEMENT, parseToBytes } from "@ringtide/sql";
 import {
   createDigest,
   DIGEST_BLOCKS,
@@ -49,7 +49,7 @@ export const TASK_MODULES = new Map<string, TaskModule>([
   [DIGEST_BLOCKS.module, { digestBlocks, digestWholeFile }],
   [SALVAGE_FILE.module, { salvageFile }],
   [CHECK_RECORDS.module, { checkRecords }],
-  [PARSE_STATEMENT.module, { parseToBytes }],
+  [PARSE_STATEMENT.module, { parseToBytes, findNamesToBytes }],
 ]);
 
 /** Virtual time in which the cluster must form. */

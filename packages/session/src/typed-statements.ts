@@ -1,0 +1,92 @@
+/* Parses the statements that users type. Where a text has several readings, the series that the user may read decide. */
+
+import { inPolicy, Pacer, PathPattern } from "@ringtide/common";
+import { parseWithCatalog } from "@ringtide/query";
+import {
+  type AmbiguousNames,
+  findNamesInTurns,
+  mayHaveAmbiguousNames,
+  type ParsedStatement,
+  type ParseOptions,
+  parseInTurns,
+} from "@ringtide/sql";
+import type { Guard } from "./access/guard.ts";
+import { lists } from "./access/needs.ts";
+import type { View } from "./access/view.ts";
+import { mayHaveAmbiguousQuotes, namesOrTexts } from "./backquotes.ts";
+import type { SessionServiceOptions } from "./options.ts";
+import type { Session } from "./session.ts";
+import { hasSeries, matchingPatterns, type SearchLimits } from "./templates/search.ts";
+
+export class TypedStatements {
+  readonly #options: SessionServiceOptions;
+  readonly #guard: Guard;
+  readonly #quotesKeywords: boolean;
+
+  constructor(options: SessionServiceOptions, guard: Guard, quotesKeywords: boolean) {
+    this.#options = options;
+    this.#guard = guard;
+    this.#quotesKeywords = quotesKeywords;
+  }
+
+  /** Without a request, lookups read at `mid`, so that they fail only if the statement would at any level. */
+  parse(session: Session, sql: string, request: SearchLimits = { consistency: "mid" }): Promise<ParsedStatement> {
+    const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql);
+    return isAmbiguous ? this.#parseWithCatalog(session, sql, request) : this.#parseQuotes(session, sql);
+  }
+
+  async #parseWithCatalog(session: Session, sql: string, request: SearchLimits): Promise<ParsedStatement> {
+    const names = await findNamesInTurns(sql, this.#options);
+    if (names === undefined) return await this.#parseQuotes(session, sql);
+    return await parseWithCatalog(sql, names, {
+      parse: (text, seriesInQuotes) => this.#parseQuotes(session, text, seriesInQuotes),
+      matching: (patterns) => this.#matching(session, patterns, names.use, request),
+      pacer: new Pacer(this.#options.clock),
+    });
+  }
+
+  #parseQuotes(session: Session, sql: string, seriesInQuotes?: readonly number[]): Promise<ParsedStatement> {
+    const { zone, dialect } = session;
+    const options: ParseOptions = {
+      precision: this.#options.precision,
+      zone,
+      syntax: dialect.syntax,
+      quotesKeywords: this.#quotesKeywords,
+      checksTimes: true,
+      seriesInQuotes,
+    };
+    if (!mayHaveAmbiguousQuotes(sql)) return parseInTurns(sql, options, this.#options);
+    return namesOrTexts(sql, {
+      parse: (resolvesQuotedNames) => {
+        const syntax = resolvesQuotedNames ? dialect.syntax : { ...dialect.syntax, resolvesQuotedNames };
+        return parseInTurns(sql, { ...options, syntax }, this.#options);
+      },
+      hasSeries: (patterns) => hasSeries(this.#options, patterns, this.#viewOf(session, patterns)),
+    });
+  }
+
+  async #matching(
+    session: Session,
+    patterns: readonly string[],
+    use: AmbiguousNames["use"],
+    { consistency = this.#options.defaultConsistency, timeoutMs = 0, signal }: SearchLimits,
+  ): Promise<ReadonlySet<string>> {
+    const spellings = patterns.map((pattern) => this.#spellingsOf(pattern));
+    const all = spellings.flat();
+    const limits: SearchLimits = { consistency: use === "query" ? consistency : "strong", timeoutMs, signal };
+    const found = await matchingPatterns(this.#options, all, this.#viewOf(session, all), limits);
+    return new Set(patterns.filter((_, at) => spellings[at]?.some((pattern) => found.has(pattern))));
+  }
+
+  /** The path of a database may stand for one of its retention policies. */
+  #spellingsOf(pattern: string): readonly string[] {
+    const { policies } = this.#options.cluster.metaState;
+    const database = policies.map.size === 0 ? [] : new PathPattern(pattern).exactPrefix.slice(0, 2);
+    const target = database.length < 2 ? undefined : policies.aliasOf(database.join("."));
+    return target === undefined ? [pattern] : [pattern, inPolicy(pattern, target)];
+  }
+
+  #viewOf({ principal }: Session, patterns: readonly string[]): View | undefined {
+    return this.#guard.rights.viewOf(principal.name, lists(patterns));
+  }
+}

@@ -1,0 +1,53 @@
+import { RingtideError } from "@ringtide/common";
+import type { Place } from "./ast/ast.ts";
+import { explain, Fault } from "./grammar/tokens.ts";
+import { withoutPasswordsIn } from "./passwords.ts";
+import { OWN_SYNTAX } from "./syntax.ts";
+
+/** A statement with spaces inserted around operators. Errors are reported in the text as it was typed. */
+export class SpacedText {
+  readonly text: string;
+  readonly #typed: string;
+  readonly #spaces: readonly number[];
+
+  /** `spaces` are ascending offsets in `typed`. */
+  constructor(typed: string, spaces: readonly number[]) {
+    this.text = [0, ...spaces].map((from, at) => typed.slice(from, spaces[at])).join(" ");
+    this.#typed = typed;
+    this.#spaces = spaces;
+  }
+
+  /** Converts ascending offsets in the typed text to offsets in `text`. */
+  offsetsOf(typed: readonly number[]): readonly number[] {
+    let before = 0;
+    return typed.map((offset) => {
+      while ((this.#spaces[before] ?? Number.POSITIVE_INFINITY) <= offset) before++;
+      return offset + before;
+    });
+  }
+
+  /** Converts an error of parsing `text`. */
+  typedError(error: RingtideError): RingtideError {
+    const { offset, length } = error.details;
+    if (this.#spaces.length === 0 || typeof offset !== "number" || typeof length !== "number") return error;
+    const start = this.#typedOffset(offset);
+    const place = { offset: start, length: this.#typedOffset(offset + length) - start };
+    const reason = error.message
+      .split("\n")
+      .slice(0, -2)
+      .join("\n")
+      .replace(/^line \d+:\d+: /, "");
+    const { message, details } = refusalAt(this.#typed, place, reason);
+    const { expected = [] } = error.details;
+    return new RingtideError(error.code, message, { details: { ...error.details, ...details, expected } });
+  }
+
+  #typedOffset(offset: number): number {
+    return offset - this.#spaces.filter((space, before) => space + before < offset).length;
+  }
+}
+
+/** Returns a SQL_SEMANTIC error that shows a position, like those of the parser. */
+export function refusalAt(sql: string, place: Place, message: string): RingtideError {
+  return explain(...withoutPasswordsIn(sql, new Fault("SQL_SEMANTIC", place, message), OWN_SYNTAX));
+}
