@@ -112,9 +112,6 @@ it.each<[string, readonly number[]]>([
   [`SELECT max(parts) ${EAST} GROUP BY ([0, 40), 20ms) HAVING max(parts) > 1`, [2, 4, 5]],
   [`SELECT sum(parts * kwh) ${EAST} GROUP BY LEVEL = 1`, [3620]],
   [`SELECT count_if(parts > 1, 1) ${EAST} WHERE parts < 5 GROUP BY LEVEL = 1`, [1]],
-  [`SELECT count_if(parts > 1) ${A}`, [3]],
-  [`SELECT COUNT_IF ( parts > 2 ) AS n ${EAST} GROUP BY ([0, 40), 20ms) ALIGN BY DEVICE`, [0, 2, 0, 1]],
-  [`SELECT sum(n) FROM (SELECT count_if(parts > 1) AS n ${EAST} ALIGN BY DEVICE)`, [4]],
 ])("the advised statement gives the truth: %s", async (sql, truth) => {
   const { hints } = await ask(sql);
   expect(hints).toEqual([expect.stringContaining(", write: ")]);
@@ -190,7 +187,7 @@ it.each([
   `SELECT sum(difference(kwh)) ${ALL} GROUP BY LEVEL = 1 ALIGN BY TAGS()`,
   `SELECT sum(difference(kwh)) ${ALL} ALIGN BY TAGS(name)`,
   `SELECT count_if(state = 'running') ${ALL} ALIGN BY DEVICE`,
-  `SELECT count_if(parts > 1, 1) ${A}`,
+  `SELECT count_if(parts > 1), count_if(parts > 1, 1) ${A}`,
 ])("a statement that means what it says has no hint: %s", async (sql) => {
   expect((await ask(sql)).hints).toEqual([]);
 });

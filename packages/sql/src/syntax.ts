@@ -47,6 +47,8 @@ export interface Syntax {
   readonly resolvesQuotedNames: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
   readonly hasSubqueries: boolean;
+  /** `count_if` counts runs of rows even without a second argument. */
+  readonly alwaysCountsRuns: boolean;
   /** DELETE FROM takes conditions on values, and several time ranges. */
   readonly deletesRows: boolean;
   /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
@@ -80,6 +82,7 @@ export const OWN_SYNTAX: Syntax = {
   hasAlerts: true,
   resolvesQuotedNames: true,
   hasSubqueries: true,
+  alwaysCountsRuns: false,
   deletesRows: true,
   groupsByValues: true,
   tracesRows: false,

@@ -297,19 +297,16 @@ describe.skipIf(!hasChromium)("dashboards", () => {
 
   it("show the hint for a misleading statement, with the statement to use instead", async () => {
     const sql = "SELECT temperature FROM root.hall.* WHERE temperature > 160";
+    const readings = [8120, 8121, 0, 8123, 8124].map((kwh, at) => `(now() - ${50 - at}s, ${kwh})`);
+    await execute(cluster, `INSERT INTO root.other.meter(time, kwh) VALUES ${readings.join(", ")}`);
     await create("hints", [
       { title: "Hot", kind: "plot", sql, staleAfterMs },
-      {
-        title: "Hot readings",
-        kind: "value",
-        sql: "SELECT count_if(temperature > 0) FROM root.hall.oven1",
-        staleAfterMs,
-      },
+      { title: "Energy", kind: "value", sql: "SELECT increase(kwh) FROM root.other.meter", staleAfterMs },
       OVEN,
     ]);
     const page = await open("hints");
     await panel(page, "Hot").getByText(`${sql} ALIGN BY DEVICE`, { exact: true }).waitFor();
-    await panel(page, "Hot readings").getByText("counts consecutive true rows as one").waitFor();
+    await panel(page, "Energy").getByText("root.other.meter.kwh at").waitFor();
     await inspect(page, "hints");
     expect(await page.getByText("May mislead").count()).toBe(2);
     await page.getByText("Wall mode").click();

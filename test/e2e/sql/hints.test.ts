@@ -66,9 +66,7 @@ it("HTTP ends a streamed result with the hints about its points", async () => {
 
 it.each([
   [alert("increase(glitched) > 100"), GLITCH],
-  [alert("count_if(temperature > 90) > 3"), /count_if counts.*write: CREATE ALERT/],
   [continuous("increase(glitched)", "root.hints.hall.m1 GROUP BY time(1h)"), GLITCH],
-  [continuous("count_if(open)", "root.hints.hall.m1 GROUP BY time(1h)"), /count_if counts.*write: CREATE CONT/],
   [continuous("increase(kwh)", `${MACHINES} WHERE locf(open) GROUP BY time(1h), LEVEL = 1`), ALL_DEVICES],
   [continuous("sum(kwh)", "root.hints.planned.* WHERE open GROUP BY time(1h), LEVEL = 1"), ALL_DEVICES],
   [SPANNING.replace("FROM", "INTO root.hints.peaks(a, b) FROM"), ALL_DEVICES],

@@ -2,7 +2,6 @@ import { type PlanRows, runPlan } from "../coordinator/execute.ts";
 import type { ObservedPlan, StepObserver } from "../coordinator/observer.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import type { Rows, RowsPlan, Step } from "../model.ts";
-import { observeRuns } from "./count-if-hint.ts";
 import { incompleteRowsObserver } from "./incomplete-rows.ts";
 import { notedBatches, noteGroupedKeys, noteHeldColumns, noteSelected } from "./notes.ts";
 
@@ -23,8 +22,6 @@ function beforeStep(rows: Rows, step: Step, { query, source, found }: ObservedPl
       return noteGroupedKeys(query, source, found).then(() => rows);
     case "hold":
       return noteHeldColumns(query, source, rows).then(() => rows);
-    case "aggregate":
-      return observeRuns(rows, step, query);
     default:
       return rows;
   }

@@ -6,10 +6,9 @@
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
-import { hintNote, type Note } from "../note.ts";
+import type { Note } from "../note.ts";
 import { notesOnRounding } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
-import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
 import { hintOnIncompleteRows, SKIPPED_AMOUNT, SKIPPED_ROWS } from "./incomplete-rows.ts";
@@ -24,12 +23,7 @@ import {
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
-const STATEMENT_CHECKS: readonly StatementCheck[] = [
-  hintOnLocfOfRows,
-  hintOnEndedHistory,
-  hintOnSubqueryColumns,
-  checkStoredCountIf,
-];
+const STATEMENT_CHECKS: readonly StatementCheck[] = [hintOnLocfOfRows, hintOnEndedHistory, hintOnSubqueryColumns];
 
 /** Returns the hints for a statement and its subqueries. */
 export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {
@@ -51,7 +45,6 @@ const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => Note |
   [DOUBTFUL_RESET]: hintOnResets,
   [SKIPPED_AMOUNT]: hintOnIncompleteRows,
   [SKIPPED_ROWS]: hintOnIncompleteRows,
-  [LONG_RUN]: (summary) => hintNote(hintOnRuns(summary)),
 };
 
 /** Returns the notes about the points that the query has read so far. */

@@ -115,7 +115,8 @@ function callName(call: Call, naming: Naming): string {
       return `${typed.toLowerCase()}(${[first, ...(call.shownParameters ?? [])].join(", ")}) OVER (${partition})`;
     }
     case "case":
-      return caseName("CASE", names);
+      // The argument of `count_if` shows only its condition.
+      return parameters.has("aggregate") ? first : caseName("CASE", names);
     case "case of":
       return caseName(`CASE ${first}`, others);
     default: {

@@ -17,6 +17,7 @@ export const IOTDB_SYNTAX: Syntax = {
   limitsInto: true,
   hasLocalTime: false,
   hasSubqueries: false,
+  alwaysCountsRuns: true,
   deletesRows: false,
   schedules: "earlier",
 };

@@ -140,7 +140,7 @@ export const AGGREGATE_FUNCTIONS = {
     optional: 1,
     parameters: { keep: { kind: "text", default: ">=1" }, ignoreNull: { kind: "boolean", default: "true" } },
     result: "INT64",
-    about: "number of runs of consecutive true values whose length satisfies `keep`",
+    about: "number of true values; with further arguments, of their runs whose length satisfies `keep`",
     example: "count_if(s > 5, 3)",
   },
   count_time: {

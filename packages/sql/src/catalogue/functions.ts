@@ -77,10 +77,10 @@ const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map([
   ...SYNONYMS,
 ]);
 
-/** Returns the lower-case name by which a function was called: its own, or a synonym such as `max`. */
+/** Returns the lower-case name by which a function was called: its own, a synonym such as `max`, or `count_if` for a `count`. */
 export function calledName(name: FunctionName, typed: string): string {
   const lowerCase = typed.toLowerCase();
-  return SYNONYMS.get(lowerCase) === name ? lowerCase : name;
+  return SYNONYMS.get(lowerCase) === name || lowerCase === "count_if" ? lowerCase : name;
 }
 
 /** Looks up a function by its case-insensitive name. */

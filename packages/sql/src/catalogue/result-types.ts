@@ -30,8 +30,12 @@ export function resultTypeIfKnown(
   inputs: readonly TypedInput<TypeName | undefined>[],
   parameters?: ReadonlyMap<string, string>,
 ): TypeName | undefined {
-  const aggregate = name === "over" ? parameters?.get("aggregate") : undefined;
-  if (aggregate !== undefined) return resultTypeIfKnown(aggregate as AggregateName, inputs.slice(0, 1), parameters);
+  // OVER, and the CASE that stands for the argument of `count_if`, accept what their aggregate accepts.
+  const aggregate = name === "over" || name === "case" ? parameters?.get("aggregate") : undefined;
+  if (aggregate !== undefined) {
+    const type = resultTypeIfKnown(aggregate as AggregateName, inputs.slice(0, 1), parameters);
+    if (name === "over") return type;
+  }
   const entry = entryOf(name);
   const known: TypedInput[] = [];
   for (const [at, { type, name: input, isConstant = false }] of inputs.entries()) {

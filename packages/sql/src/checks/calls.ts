@@ -16,6 +16,8 @@ export interface Input {
   readonly place: Place;
 }
 
+type CallOperand = Extract<Operand, { kind: "call" }>;
+
 const CONSTANT_TYPES = {
   boolean: "BOOLEAN",
   integer: "INT64",
@@ -60,7 +62,7 @@ export function callWith(
   inputs: readonly Input[],
   place: Place,
   { typed = name, parameters, shownParameters }: Pick<Partial<Call>, "typed" | "parameters" | "shownParameters"> = {},
-): Operand {
+): CallOperand {
   const type = typeOf(name, inputs, place, parameters);
   const expressions = inputs.map(({ expression }) => expression);
   const call: Call = {
@@ -95,7 +97,7 @@ export function operandOf(
   place: Place,
   type: TypeName | undefined,
   inputs: readonly { readonly depth: number }[],
-): Operand {
+): CallOperand {
   let depth = 1;
   for (const input of inputs) depth = Math.max(depth, input.depth + 1);
   if (depth <= MAX_DEPTH) return { kind: "call", call, place, type, depth };

@@ -102,6 +102,8 @@ export function functionCallOf(
   else if (written.has("keep")) written.set("keep", keepOfText(written.get("keep") ?? "", place));
   const computed = (kept ?? positional) === undefined ? inputs : inputs.slice(0, 1);
   const all = computed.map((input, at) => argumentOf(input, namesSeries(name, input, at), options));
+  if (name === "count_if" && written.size === 0 && options.syntax?.alwaysCountsRuns !== true)
+    return countOfTrueRows(word, all[0] as Input, place);
   const marker = name === "nullif" ? all[1]?.expression : undefined;
   if (marker !== undefined && (marker.kind !== "constant" || marker.value.kind === "null"))
     refuse(
@@ -120,6 +122,14 @@ export function functionCallOf(
     ...(written.size > 0 && { parameters: written }),
     ...(written.size > 0 && entry.positional !== undefined && { shownParameters: shown }),
   });
+}
+
+/** Builds `count_if(c)` as `count(CASE WHEN c THEN 1 END)`. The parameter names the function for type errors. */
+function countOfTrueRows(word: IToken, condition: Input, place: Place): Operand {
+  const expression = { kind: "constant", value: { kind: "integer", value: 1n } } as const;
+  const one: Input = { expression, type: "INT64", depth: 0, place };
+  const counted = callWith("case", [condition, one], place, { parameters: new Map([["aggregate", "count_if"]]) });
+  return callWith("count", [{ ...counted, expression: counted.call }], place, { typed: word.image });
 }
 
 /** `time_shift(x, 1w)`. The parts of the duration become parameters. */
