@@ -16,6 +16,7 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import type { Binder } from "../bind/binder.ts";
 import { readPaths } from "../bind/read-paths.ts";
 import { batchBytes } from "../columns.ts";
+import type { RunPlan } from "../coordinator/fill.ts";
 import { QueryRun } from "../coordinator/reply.ts";
 import type { Finding } from "../findings.ts";
 import type { Plan, RowColumn, Rows } from "../model.ts";
@@ -23,7 +24,6 @@ import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { planOf } from "../plan/plan.ts";
 import { withinRange } from "../plan/range.ts";
 import { noteMeasurements } from "./notes.ts";
-import { runWithNotes } from "./observer.ts";
 
 /** A suggestion repeats the statement, and must fit into an HTTP header. */
 const MAX_STATEMENT_LENGTH = 1500;
@@ -103,11 +103,13 @@ export class Preview {
 export class Probes {
   readonly #run: QueryRun;
   readonly #binder: Binder;
+  readonly #runPlan: RunPlan;
   #endMs: number | undefined;
 
-  constructor(run: QueryRun, binder: Binder) {
+  constructor(run: QueryRun, binder: Binder, runPlan: RunPlan) {
     this.#run = run;
     this.#binder = binder;
+    this.#runPlan = runPlan;
   }
 
   /** True if `test` accepts a batch of the result. */
@@ -117,7 +119,7 @@ export class Probes {
   ): Promise<boolean> {
     return this.#attempt(async (run) => {
       const plan = await this.#plan(select, run);
-      const { columns, batches } = await runWithNotes(run, plan);
+      const { columns, batches } = await this.#runPlan(run, plan);
       for await (const batch of batches) if (test(partitioned(batch), columns)) return true;
       return false;
     });
@@ -130,7 +132,7 @@ export class Probes {
   ): Promise<boolean> {
     return this.#attempt(async (run) => {
       const plan = await this.#plan(select, run);
-      const { columns, batches } = await runWithNotes(run, plan);
+      const { columns, batches } = await this.#runPlan(run, plan);
       for await (const batch of batches) visit(partitioned(batch), columns);
       return true;
     });
@@ -167,7 +169,7 @@ export class Probes {
   }
 
   async #plan(statement: SelectStatement, run: QueryRun): Promise<Plan> {
-    return await planOf(await this.#binder.bindSimilar(statement, run, runWithNotes), run);
+    return await planOf(await this.#binder.bindSimilar(statement, run, this.#runPlan), run);
   }
 
   /** A probe that fails or times out confirms nothing. The user's result does not depend on it. */

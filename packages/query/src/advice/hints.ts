@@ -51,7 +51,7 @@ import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
 import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
-import { NOTES_OBSERVER } from "./observer.ts";
+import { NOTES_OBSERVER, runWithNotes } from "./observer.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
 import { hintOnStateFilter } from "./state-filter-hint.ts";
 import { checkStatement } from "./warnings.ts";
@@ -104,14 +104,14 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
     const hints: Note[] = [];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
-      const checked = { run, select, probes: new Probes(run, binder), plan };
+      const checked = { run, select, probes: new Probes(run, binder, runWithNotes), plan };
       hints.push(...(await checkStatement(checked)).map(hintNote));
       const joint = await hintOnJointDevices(checked);
       const text = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
       let hint = optionalHint(text);
       if (suspects !== undefined && rows.foundNothing !== true) {
         const inspection = { ...checked, suspects, preview: new Preview(rows), joint, decreases };
-        const empty = await findEmptyItems(inspection, new Probes(run, binder));
+        const empty = await findEmptyItems(inspection, new Probes(run, binder, runWithNotes));
         if (hints.length === 0) hint = await findHint(inspection, empty);
         batches = inspection.preview.replay();
       }

@@ -35,9 +35,9 @@ export const QUERY_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "limit-before-what-drops-rows",
-    file: `${QUERY}/plan/clauses.ts`,
-    pattern: "return withoutNull !== undefined || columnLimit",
-    replacement: "return columnLimit",
+    file: `${QUERY}/plan/series.ts`,
+    pattern: "return (withoutNull ?? columnLimit",
+    replacement: "return (columnLimit",
     what: "LIMIT is pushed down to replicas, although WITHOUT NULL drops rows afterward",
   },
   {
