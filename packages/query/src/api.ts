@@ -286,6 +286,10 @@ export interface DialectRules {
    * (`coordinator/fill.ts`).
    */
   readonly fillsFromOutside: "always" | "last points" | "within a distance" | "never";
+  /** Without any time range, windows and held values end at the last point of the statement's devices, instead of now. */
+  readonly endsWithData: boolean;
+  /** `avg` of `locf` is the mean over time, and an aggregate of `locf` that would depend on the rows is refused. */
+  readonly weightsLocf: boolean;
   /** FILL at a single timestamp treats `previousUntilLast` as `previous`, so no later point is required. */
   readonly fillsPastLast: boolean;
   /** FILL at a single timestamp uses `previous` for data types that the clause omits. */
@@ -336,6 +340,8 @@ export const OWN_RULES: DialectRules = {
   mixesDevices: false,
   cutsBackwards: false,
   fillsFromOutside: "always",
+  endsWithData: true,
+  weightsLocf: true,
   fillsPastLast: false,
   fillsOtherTypes: false,
   lastHasEnd: false,

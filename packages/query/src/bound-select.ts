@@ -45,6 +45,8 @@ export interface SelectParameters {
   readonly windowEnds: { readonly start: bigint; readonly end: bigint } | undefined;
   /** Where `ClockWindows` start if WHERE has no lower bound. Undefined if there is no point. */
   readonly firstPoint?: bigint | undefined;
+  /** Where a statement without any time range ends, instead of now. Values hold at this instant, but for no time. */
+  readonly lastPoint?: bigint | undefined;
   /** The range that `rate` divides by if WHERE has no lower bound. */
   readonly rateRange?: TimeRange | undefined;
 }

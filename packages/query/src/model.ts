@@ -336,6 +336,8 @@ export interface HoldStep {
   /** By item. An item without one keeps its points. */
   readonly holdings: readonly (Holding | undefined)[];
   readonly timeline: TimelineSpec;
+  /** If set, the interval at this time has the length 0. See `SelectParameters.lastPoint`. */
+  readonly lastPoint?: bigint | undefined;
   /** The reference series, which are first joined to each device. With `isSampled`, they matter only in its own rows. */
   readonly references?: { readonly paths: readonly string[]; readonly isSampled: boolean };
 }
@@ -456,6 +458,8 @@ export interface AggregateStep {
   readonly keys?: readonly GroupKey[] | undefined;
   /** With `keys`: the input has a partition per device, and those that agree in this many first keys share groups. */
   readonly partitionKeys?: number | undefined;
+  /** An episode that begins at this time has a row, although it has no length. See `HoldStep`. */
+  readonly lastPoint?: bigint | undefined;
   /** If set, only windows with rows get a row, in ascending order. */
   readonly isSparse?: boolean;
   readonly descending: boolean;

@@ -54,7 +54,7 @@ interface Argument extends Pick<AggregateCall, "inputs" | "parameters"> {
 }
 
 type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse" | "keys" | "partitionKeys"> &
-  Partial<Pick<AggregateStep, "decider">>;
+  Partial<Pick<AggregateStep, "decider" | "lastPoint">>;
 
 /** The maximum values (rows × columns) of a result batch, which take a few milliseconds to compute. */
 const MAX_BATCH_VALUES = 65_536;
@@ -128,7 +128,7 @@ function windowingOf(
   accumulators: Accumulators,
   calls: readonly AggregateCall[],
   inputs: readonly RowColumn[],
-  { windows, decider, keys, partitionKeys, descending, isSparse = false }: Windows,
+  { windows, decider, keys, partitionKeys, lastPoint, descending, isSparse = false }: Windows,
   { budget, source }: StepContext,
 ): Windowing {
   const maxRows = rowsPerBatch(calls.length, MAX_BATCH_VALUES);
@@ -144,6 +144,7 @@ function windowingOf(
       maxRuns,
       subject,
       isCondition: windows.isCondition,
+      lastPoint,
     });
   }
   if (isDataDriven(windows)) {

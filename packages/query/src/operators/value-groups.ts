@@ -305,6 +305,8 @@ interface EpisodeOptions extends GroupOptions {
   readonly subject: number;
   /** If true, there is none while it is false either. */
   readonly isCondition: boolean;
+  /** See `AggregateStep`. */
+  readonly lastPoint: bigint | undefined;
   /** If set, an episode ends wherever a window begins or ends, and there is none between windows. */
   readonly grid: WindowGrid | undefined;
 }
@@ -403,8 +405,9 @@ export class Episodes implements Windowing {
     const closed = this.#closed.splice(0);
     const complete = new CellList(this.#options.maxRuns);
     for (const { partition, cell, base, offset } of closed) {
+      const start = base + BigInt(offset);
       // A point in the future holds for no time.
-      if (this.#ends[cell] === base + BigInt(offset)) continue;
+      if (this.#ends[cell] === start && start !== this.#options.lastPoint) continue;
       if (!complete.accepts(base)) yield complete.take();
       complete.add(partition, base, offset, cell);
     }

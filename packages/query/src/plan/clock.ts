@@ -34,9 +34,9 @@ interface Boundaries {
   next(boundary: bigint): bigint;
 }
 
-/** Returns the range of GROUP BY time(), given that of WHERE. Without an upper bound, it ends at now(). */
-export function clockRange(range: TimeRange, now: bigint): TimeRange {
-  return range.to === MAX_TIME ? intersectRanges(range, { from: MIN_TIME, to: now }) : range;
+/** Returns the range of GROUP BY time(), given that of WHERE. Without an upper bound, it ends at `end`. */
+export function clockRange(range: TimeRange, end: bigint): TimeRange {
+  return range.to === MAX_TIME ? intersectRanges(range, { from: MIN_TIME, to: end }) : range;
 }
 
 /** Selects `min_time` of each distinct path, to find where a range without a lower bound starts. */

@@ -84,6 +84,9 @@ export class HeldPlanner {
   readonly #aggregates: readonly Call[];
   readonly #ticksPerSecond: number;
   readonly #holdsKeys: boolean;
+  readonly #now: bigint;
+  /** Undefined without intervals, because a row at a point does not depend on where the statement ends. */
+  readonly #lastPoint: bigint | undefined;
 
   /** Returns undefined if the statement has no held values. */
   static of(select: BoundSelect, options: QueryOptions): HeldPlanner | undefined {
@@ -122,13 +125,27 @@ export class HeldPlanner {
       !readsResults(select) &&
       this.#references.length === 0 &&
       keys.length === 0 &&
-      suitsReplicas(select, aggregates, where);
-    this.rules = timelineRules(tested, hasIntervals, now);
+      suitsReplicas(select, aggregates, where) &&
+      !needsTwoEnds(select, held);
+    this.#now = now;
+    this.#lastPoint = hasIntervals ? select.parameters.lastPoint : undefined;
+    this.rules = this.#withEnd(timelineRules(tested, hasIntervals, now), held);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
     const isPivot = select.shape === "pivot" && !readsResults(select);
     if (!this.isOnReplicas && isPivot && seriesIn(where).length > 0)
       throw semantic("GROUP BY TAGS cannot filter these aggregates by held values: use ALIGN BY TAGS");
+  }
+
+  /**
+   * Values hold in the tick of the last point, and the `hold` step then removes its length. Replicas have no such step, so
+   * for aggregates that use lengths, they stop before that tick.
+   */
+  #withEnd(rules: TimelineRules, held: readonly Call[]): TimelineRules {
+    const lastPoint = this.#lastPoint;
+    if (lastPoint === undefined) return rules;
+    if (this.isOnReplicas) return { ...rules, now: held.some(usesLengths) ? lastPoint : lastPoint + 1n };
+    return { ...rules, now: lastPoint + 1n, cuts: [...rules.cuts.filter((cut) => cut < lastPoint), lastPoint] };
   }
 
   /** Marks the series that hold in an expression outside WHERE. */
@@ -159,7 +176,7 @@ export class HeldPlanner {
     const inputs = new Map<number, Expression>();
     for (const [item, { expression }] of read.entries())
       if (expression.kind === "call" && isHeldAggregate(expression))
-        inputs.set(item, withFixedTimes(withMeasurements(expression.inputs[0] as Expression), this.rules.now));
+        inputs.set(item, withFixedTimes(withMeasurements(expression.inputs[0] as Expression), this.#now));
     const held = { ...this.rules, where: this.where, inputs };
     if (!isOneDevice(this.select) || filtersDevices(this.select)) return { ...source, held };
     // The series of the filter are resolved like those of a predicate, so that a misspelled name is an error.
@@ -185,6 +202,7 @@ export class HeldPlanner {
           references: { paths: this.#references, isSampled: this.samplesReferences },
         }),
         timeline: { ...this.rules, range: coveredRange(source), windows: source.windows },
+        lastPoint: this.#lastPoint,
       },
     ];
   }
@@ -193,7 +211,8 @@ export class HeldPlanner {
   secondsSteps({ range, windows }: Pick<Source, "range" | "windows">): Step[] {
     if (!this.#aggregates.some((call) => ["rate", "duration", "duration_if"].includes(call.function))) return [];
     const past =
-      this.select.parameters.rateRange ?? intersectRanges(range, { from: MIN_TIME, to: this.rules.now - 1n });
+      this.select.parameters.rateRange ??
+      intersectRanges(range, { from: MIN_TIME, to: (this.#lastPoint ?? this.#now) - 1n });
     return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
   }
 }
@@ -353,6 +372,18 @@ function suitsReplicas(select: BoundSelect, aggregates: readonly Call[], where: 
     if (!isAggregate(name) || needsCoordinator(name) || (combinesSeries && needsAllPoints(name))) return false;
     return input?.kind === "series" && input.path.holding === undefined && input.path.isTag !== true;
   });
+}
+
+function usesLengths(call: Call): boolean {
+  return entryOf(call.function).reads === "intervals";
+}
+
+/** True if one aggregate must not count the tick of the last point, while a counter depends on it. See `#withEnd`. */
+function needsTwoEnds({ parameters, timeWindows, where }: BoundSelect, held: readonly Call[]): boolean {
+  if (parameters.lastPoint === undefined || !held.some(usesLengths)) return false;
+  // The step at the last point counts either way, but a meter's reading does not, nor does the 0 of a counter that holds.
+  const dividesTime = (timeWindows ?? where) !== undefined;
+  return held.some((call) => call.function === "consumption" || (dividesTime && !usesLengths(call)));
 }
 
 function isOneDevice(select: BoundSelect): boolean {

@@ -156,7 +156,7 @@ function timesOf(
     return { range: where, windows: grid?.spec, grid };
   }
   const { now } = options;
-  const range = clockRange(where, now);
+  const range = clockRange(where, parameters.lastPoint ?? now);
   const from = range.from === MIN_TIME ? parameters.firstPoint : range.from;
   // A plan needs a window even if there are no rows. The binder has then set the limit to 0.
   const covered = from === undefined || isEmptyRange(range) ? { from: now, to: now } : { from, to: range.to };

@@ -75,7 +75,7 @@ export function setsPlan(select: BoundSelect, inputs: readonly ResultInput[], co
 
 /** Returns the range that the windows of GROUP BY time() are asked for. */
 export function setClockRange(select: BoundSelect, now: bigint): TimeRange {
-  return clockRange(select.setRules.windowRange ?? rangeOf(select, now), now);
+  return clockRange(select.setRules.windowRange ?? rangeOf(select, now), select.parameters.lastPoint ?? now);
 }
 
 export function setWindowsOf(select: BoundSelect, options: QueryOptions): SetWindows {
@@ -208,6 +208,7 @@ class SetPlanner {
       decider,
       descending: false,
       isSparse: true,
+      lastPoint: this.#select.parameters.lastPoint,
       keys: keys ?? (isUnordered ? [] : undefined),
       partitionKeys: separates ? this.#keys.length : undefined,
     });

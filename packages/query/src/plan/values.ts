@@ -83,7 +83,8 @@ function aggregateStep(
 ): AggregateStep | AggregateLevelsStep {
   const { groupByRows, descending } = select;
   const levels = columnLevelsOf(select);
-  const step = { kind: "aggregate", items: aggregates, decider, keys, descending } as const;
+  const { lastPoint } = select.parameters;
+  const step = { kind: "aggregate", items: aggregates, decider, keys, lastPoint, descending } as const;
   if (levels === undefined) return { ...step, windows: groupByRows?.windows ?? windows };
   return { ...step, windows, levels, computed: compute.items.map(({ expression }) => expression) };
 }

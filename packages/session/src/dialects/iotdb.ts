@@ -42,6 +42,8 @@ export const IOTDB_RULES: DialectRules = {
   keepsColumns: true,
   namesAsTyped: true,
   countsMeasurementsTogether: true,
+  endsWithData: false,
+  weightsLocf: false,
   fillsPastLast: true,
   fillsOtherTypes: true,
   cutsBackwards: true,

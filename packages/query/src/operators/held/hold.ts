@@ -3,6 +3,7 @@
 import { type Column, type ColumnBatch, columnAt, DataType, type SeriesType } from "@ringtide/tsfile";
 import type { QueryPacer } from "../../budget.ts";
 import { splitLastNode } from "../../expressions/held.ts";
+import { doublesOf } from "../../functions/numbers.ts";
 import { isMeter, LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
 import type { HoldStep, RowColumn, Rows } from "../../model.ts";
 import { mapKeepingEmpty, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
@@ -20,7 +21,7 @@ import { INSERTED } from "./timeline.ts";
  */
 export function holdValues(
   rows: Rows,
-  { holdings, timeline }: HoldStep,
+  { holdings, timeline, lastPoint }: HoldStep,
   { budget, pacer, findings }: StepContext,
   readLater: ReadLaterPoints | undefined,
 ): Rows {
@@ -56,15 +57,29 @@ export function holdValues(
       : [],
   );
   const meters = holdings.some(isMeter) ? new MeterColumns(meterColumns, timeline, budget) : undefined;
-  const batches = heldBatches(meters?.readAhead(rows.batches, readLater) ?? rows.batches, partitions, pacer);
+  const held = heldBatches(meters?.readAhead(rows.batches, readLater) ?? rows.batches, partitions, pacer);
+  const batches =
+    meters === undefined
+      ? held
+      : mapKeepingEmpty(held, (batch) => meters.fill(partitioned(batch), columnAt(batch, columns.length)));
   return {
     ...rows,
     columns: [...columns, addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)],
     batches:
-      meters === undefined
+      lastPoint === undefined
         ? batches
-        : mapKeepingEmpty(batches, (batch) => meters.fill(partitioned(batch), columnAt(batch, columns.length))),
+        : mapKeepingEmpty(batches, (batch) => withoutLengthAt(lastPoint, partitioned(batch), columns.length)),
   };
+}
+
+/** `place` is the position of the lengths among the columns. */
+function withoutLengthAt(time: bigint, batch: PartitionedBatch, place: number): PartitionedBatch {
+  if (batch.rows === 0) return batch;
+  const { base, offsets } = batch.times;
+  const offset = Number(time - base);
+  if (!offsets.includes(offset)) return batch;
+  const values = doublesOf(columnAt(batch, place)).map((length, row) => (offsets[row] === offset ? 0 : length));
+  return { ...batch, columns: batch.columns.with(place, { type: DataType.DOUBLE, values, present: undefined }) };
 }
 
 /** A partition is a device, or a tag set whose last value is the device. Those of a subquery may have none. */
