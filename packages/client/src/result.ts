@@ -1,4 +1,4 @@
-import { hasCode, hasSeparator, isNode, RingtideError, SqlScanner } from "@ringtide/common";
+import { hasCode, isNode, RingtideError, SqlScanner } from "@ringtide/common";
 import { decodeMessage, type ExecuteDone, type ExecuteHeader, ExecuteResponse } from "@ringtide/proto";
 import {
   bytesAt,
@@ -447,8 +447,8 @@ export function deviceOf(sql: string): string | undefined {
   let path = `root${scanner.text.slice("root".length)}`;
   while (scanner.next() && scanner.pathStart === start) {
     const name = scanner.text.slice(1, -1);
-    // `sql.path` puts such names in backquotes.
-    path += scanner.text.startsWith("`") && isNode(name) && hasSeparator(name) ? name : scanner.text;
+    // `sql.path` puts some names in backquotes.
+    path += scanner.text.startsWith("`") && isNode(name) ? name : scanner.text;
   }
   return scanner.text === "," || path.includes("*") ? undefined : path;
 }

@@ -14,6 +14,7 @@ describe("deviceOf", () => {
     ["SELECT s FROM root.a -- comment", "root.a"],
     ["SELECT s FROM root.a--b", "root.a--b"],
     ["SELECT s FROM root.`a&&b`.c\u00a0d LIMIT 1", "root.a&&b.c\u00a0d"],
+    ["SELECT s FROM root.a.`pump-1`", "root.a.pump-1"],
     ["SELECT s FROM root.a, root.b", undefined],
     ["SELECT s FROM root.a -- and\n , root.b", undefined],
     ["SELECT s FROM root.*", undefined],

@@ -241,7 +241,8 @@ describe("a name as parameter", () => {
       ["kitchen", "2m_temperature", "Küche", "a b", "a.b", "*", '"a.b"'].map((name) => sql.identifier(name).text),
     ).toEqual(["kitchen", "2m_temperature", "Küche", '"a b"', '"a.b"', '"*"', '"a.b"']);
     expect(sql.identifier('{"path": "C:\\"}\n').text).toBe(String.raw`"{""path"": ""C:\\""}\n"`);
-    for (const name of ["a--b", "a&&b", "a\u00a0b"]) expect(sql.identifier(name).text).toBe(`\`${name}\``);
+    for (const name of ["a--b", "a&&b", "a\u00a0b", "a-b", "0+b", "a/b", "a%2"])
+      expect(sql.identifier(name).text).toBe(`\`${name}\``);
     expect(() => sql.identifier("")).toThrow("not a valid name in a statement");
   });
 

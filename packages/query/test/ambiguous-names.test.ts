@@ -1,5 +1,6 @@
 import { asRingtideError, type GroupNumber, type ReadMessage } from "@ringtide/common";
 import type { QueryCluster } from "@ringtide/query";
+import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -125,7 +126,7 @@ describe("operators without spaces", () => {
         .map(([first, rest]) => first + rest.slice(0, 4).flat().join("")),
     }));
     const sameResult = (text: string) => expectSameAsSpaced(`SELECT d~/~${text} FROM root.x.d`);
-    await fc.assert(fc.asyncProperty(expression, sameResult), { numRuns: 150 });
+    await fc.assert(fc.asyncProperty(expression, sameResult), { numRuns: amount(50, 2000) });
   });
 
   it.each([
@@ -169,6 +170,8 @@ describe("operators without spaces", () => {
   it("are refused beyond a limit, and never read as a name instead", async () => {
     const items = Array.from({ length: 10_001 }, (_, at) => `a*${at}`);
     expect(await errorOf(`SELECT ${items.join()} FROM root.x.d`)).toMatch(/^QUERY_TOO_LARGE/);
+    const devices = Array.from({ length: 2000 }, (_, at) => `root.x.d${at}`);
+    expect(await errorOf(`SELECT a-${"b".repeat(10_000)} FROM ${devices.join()}`)).toMatch(/^QUERY_TOO_LARGE/);
   });
 });
 

@@ -1,6 +1,6 @@
 import type { Session } from "@ringtide/client";
 import { printable } from "@ringtide/common";
-import { type ParseOptions, parse, type Statement, warningBefore } from "@ringtide/sql";
+import { type ParseOptions, parse, type Statement, warningBefore, withNecessaryOperators } from "@ringtide/sql";
 
 const TIMEOUT_MS = 5000;
 
@@ -13,7 +13,7 @@ export async function questionBefore(
 ): Promise<string | undefined> {
   let statement: Statement;
   try {
-    statement = parse(sql, options);
+    statement = parse(withNecessaryOperators(sql), options);
   } catch {
     return undefined; // the node reports the error
   }

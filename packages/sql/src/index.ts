@@ -78,7 +78,7 @@ export { findNamesInTurns, findNamesToBytes, PARSE_STATEMENT, parseInTurns, pars
 export { oneLine } from "./one-line.ts";
 export { needsQuotedNames, parse, parseStored } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
-export { refusalAt, SpacedText } from "./spaced-text.ts";
+export { refusalAt, SpacedText, withNecessaryOperators } from "./spaced-text.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";

@@ -1,5 +1,7 @@
-import { RingtideError } from "@ringtide/common";
+import { hasWildcard, isNode, RingtideError } from "@ringtide/common";
 import type { Place } from "./ast/ast.ts";
+import { findAmbiguousNames } from "./grammar/ambiguous-names.ts";
+import { readingsOf, spacesOf } from "./grammar/name-operators.ts";
 import { explain, Fault } from "./grammar/tokens.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
@@ -45,6 +47,20 @@ export class SpacedText {
   #typedOffset(offset: number): number {
     return offset - this.#spaces.filter((space, before) => space + before < offset).length;
   }
+}
+
+/**
+ * For a program without the catalog that needs only the paths and the kind of a deletion: turns the texts that cannot be
+ * measurements, such as `a*1.5`, into calculations, so that it parses.
+ */
+export function withNecessaryOperators(deletion: string): string {
+  const isName = (path: string): boolean => isNode(path) || (path.startsWith("root.") && !hasWildcard(path));
+  const names = findAmbiguousNames(deletion);
+  const spaces = (names?.use === "deletion" ? names.signed : []).flatMap((name) => {
+    const [reading] = name.mayBeName && isName(name.text) ? [] : readingsOf(name, isName);
+    return reading === undefined ? [] : spacesOf(reading).map((at) => name.place.offset + at);
+  });
+  return new SpacedText(deletion, spaces).text;
 }
 
 /** Returns a SQL_SEMANTIC error that shows a position, like those of the parser. */

@@ -201,6 +201,10 @@ describe("when no majority can confirm a leader", () => {
     await scene.cluster.run(5000);
     expect(await scene.ask(alone, COUNT)).toEqual(counted(1 + ROWS, "replica"));
     expect(await scene.ask(alone, COUNT, { consistency: "weak" })).toEqual(counted(1, "local"));
+    // The lookup of a name needs no majority either.
+    const calculated = `SELECT count(v*2) FROM ${DEVICE}`;
+    expect(await scene.ask(alone, calculated)).toEqual(counted(1 + ROWS, "replica"));
+    expect(await scene.ask(alone, calculated, { consistency: "weak" })).toEqual(counted(1, "local"));
     await expect(scene.ask(alone, "LIST ROLE")).rejects.toThrow(/has no leader and is behind node \d: try another/);
     expect(await scene.ask(free, "LIST ROLE")).toEqual({ rows: [["added"]], served: "local" });
   });

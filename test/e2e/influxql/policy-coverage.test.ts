@@ -251,6 +251,7 @@ describe("after CREATE DATABASE x WITH NAME raw", () => {
       expect(result.columns).toMatchObject([{ name: `sum(${top}.m.v)` }]);
       expect(await cellsOf(`SELECT v FROM ${top}.** LIMIT 1 ALIGN BY DEVICE`)).toEqual([`${top}.m`, 1]);
       expect(await cellsOf(`SELECT device FROM ${top}.t ALIGN BY DEVICE`)).toEqual([`${top}.t`, "root.x/raw.m"]);
+      expect(await cellsOf(`SELECT v*10 FROM ${top}.m WHERE ${top}.m.v-1 > 0`)).toEqual([20]);
       expect(await cellsOf(`SELECT LAST v FROM ${top}.m`)).toContain(`${top}.m.v`);
       expect(await cellsOf(`SHOW TIMESERIES ${top}.m`)).toContain(`${top}.m.v`);
     }

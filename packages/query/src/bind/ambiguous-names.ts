@@ -9,6 +9,7 @@ import {
   type AmbiguousNames,
   operandsOf,
   type ParsedStatement,
+  type Place,
   pathOfText,
   type Reading,
   readingsOf,
@@ -26,8 +27,10 @@ export interface NameContext {
   readonly pacer: Pacer;
 }
 
-/** The limit on the signs in all names that are not simply series. */
+/* The limits on all names together that are not simply series. */
 const MAX_SIGNS = 10_000;
+const MAX_CHARS = 200_000;
+
 const MAX_SHOWN_LENGTH = 120;
 const MAX_SHOWN_NAMES = 3;
 
@@ -39,30 +42,33 @@ export async function parseWithCatalog(
 ): Promise<ParsedStatement> {
   const lookup = new NameLookup(names, context.matching, context.pacer);
   const spaces: number[] = [];
-  const unknown = new Set<string>();
+  const doubts: Doubt[] = [];
   for (const name of await loadOperands(names, lookup)) {
     if (context.pacer.isDue) await context.pacer.pace();
     const { reading, doubt } = choose(sql, name, names.use, lookup);
     if (reading !== undefined) for (const at of spacesOf(reading)) spaces.push(name.place.offset + at);
-    if (doubt !== undefined && unknown.size < MAX_SHOWN_NAMES) unknown.add(doubt);
+    if (doubt !== undefined) doubts.push(doubt);
   }
-  const spaced = new SpacedText(
-    sql,
-    spaces.filter((at) => sql.charAt(at) !== " "),
-  );
-  const unknownNames = unknown.size === 0 ? undefined : [...unknown].join("; ");
-  try {
-    const statement = await parseCheckingTexts(spaced, names, lookup, context);
-    if (spaces.length === 0 && unknownNames === undefined) return statement;
-    return { ...statement, ambiguity: { ...statement.ambiguity, sql: spaced.text, unknownNames } };
-  } catch (error) {
-    if (!(error instanceof RingtideError)) throw error;
-    const { code, message, details } = spaced.typedError(error);
-    const isExplained = unknownNames !== undefined && code === "SQL_SEMANTIC";
-    throw new RingtideError(code, isExplained ? message.replace(/$/m, () => `. ${unknownNames}`) : message, {
-      details,
-    });
-  }
+  const missingSpaces = spaces.filter((at) => sql.charAt(at) !== " ");
+  const spaced = new SpacedText(sql, missingSpaces);
+  const unknownNames = [...new Set(doubts.map(({ text }) => text))].slice(0, MAX_SHOWN_NAMES).join("; ") || undefined;
+  const statement = await parseCheckingTexts(spaced, names, lookup, context).catch((error: unknown) => {
+    throw error instanceof RingtideError ? withReason(spaced.typedError(error), unknownNames) : error;
+  });
+  const [doubt] = doubts;
+  // The series may appear later, and the statement would then have the wrong meaning for good.
+  if (names.use === "stored" && doubt !== undefined)
+    throw refusalAt(sql, doubt.place, `${doubt.text}: create the series first, or write ${doubt.spellings}`);
+  if (spaces.length === 0 && unknownNames === undefined) return statement;
+  return { ...statement, ambiguity: { ...statement.ambiguity, sql: spaced.text, unknownNames } };
+}
+
+/** Extends the first line of a parser's error. The others show the position. */
+function withReason(error: RingtideError, reason: string | undefined): RingtideError {
+  const { code, message, details } = error;
+  if (reason === undefined || code !== "SQL_SEMANTIC") return error;
+  const [first, ...rest] = message.split("\n");
+  return new RingtideError(code, [`${first}. ${reason}`, ...rest].join("\n"), { details });
 }
 
 /** Returns the names that may be calculations, after looking up their operands. Most names are series, and need none. */
@@ -70,7 +76,8 @@ async function loadOperands({ signed, use }: AmbiguousNames, lookup: NameLookup)
   const wholes = signed.values().filter(({ mayBeName }) => mayBeName);
   await lookup.load(wholes.map((name): UsedPath => [pathOfText(name.text), name]));
   const open = use === "deletion" ? signed : signed.filter((name) => !isSeries(name, lookup));
-  if (open.reduce((sum, { signs }) => sum + signs.length, 0) > MAX_SIGNS) throw tooManyNames();
+  const signCount = open.reduce((sum, { signs }) => sum + signs.length, 0);
+  if (signCount > MAX_SIGNS || open.reduce((sum, { text }) => sum + text.length, 0) > MAX_CHARS) throw tooManyNames();
   const doubtful = open.values().filter((name) => !hasOneReading(name));
   await lookup.load(doubtful.flatMap((name) => operandsOf(name).map((path): UsedPath => [path, name])));
   return open;
@@ -88,8 +95,15 @@ function hasOneReading(name: SignedName): boolean {
 interface Choice {
   /** Undefined if the text is a name. */
   readonly reading?: Reading | undefined;
-  /** Names both readings, if neither exists. */
-  readonly doubt?: string;
+  readonly doubt?: Doubt;
+}
+
+/** A text for which neither reading exists. */
+interface Doubt {
+  readonly place: Place;
+  /** Names both readings. */
+  readonly text: string;
+  readonly spellings: string;
 }
 
 function choose(sql: string, name: SignedName, use: AmbiguousNames["use"], lookup: NameLookup): Choice {
@@ -104,9 +118,8 @@ function choose(sql: string, name: SignedName, use: AmbiguousNames["use"], looku
     if (isSeries(name, lookup)) return {};
     const missing = [...new Set(best.missing)].slice(0, MAX_SHOWN_NAMES).map(shown).join(" or ");
     const noOperand = `there is no ${missing} to calculate ${spelled(name, best)}`;
-    const doubt = name.mayBeName ? `nothing is named ${text}, and ${noOperand}` : noOperand;
-    // The series may appear later, and the statement would then have the wrong meaning for good.
-    if (use === "stored") refuse(`${doubt}: create the series first, or write ${spellingsOf(name, best)}`);
+    const both = name.mayBeName ? `nothing is named ${text}, and ${noOperand}` : noOperand;
+    const doubt = { place: name.place, text: both, spellings: spellingsOf(name, best) };
     return { reading: name.mayBeName ? undefined : best, doubt };
   }
   // A deletion must not change its rows because a series was created or dropped since it was written.

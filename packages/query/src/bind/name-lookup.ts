@@ -3,6 +3,7 @@
 import {
   hasCode,
   hasWildcard,
+  MAX_PATH_LENGTH,
   nameOfNode,
   type Pacer,
   PathPattern,
@@ -88,8 +89,7 @@ export class NameLookup {
       const isQualified = subquery.name !== undefined && path.startsWith(`${subquery.name}.`);
       return this.#resolveColumn(isQualified ? path.slice(`${subquery.name}.`.length) : path, index + 1);
     }
-    if (!this.#takesWildcards && hasWildcard(path)) return [];
-    return spellingsOf(path.startsWith("root.") ? [path] : from.map((device) => `${device}.${path}`));
+    return !this.#takesWildcards && hasWildcard(path) ? [] : patternsOf(from, path);
   }
 
   /** A column that is named by a series' path is also found by the end of that path. */
@@ -100,9 +100,8 @@ export class NameLookup {
     if (path === "*" || aliases.has(name) || keys.has(name) || expressions.has(withoutDevices(name))) return true;
     if (hasWildcard(path) || !(selectsWildcard || measurements.has(lastNameOf(path)))) return [];
     if (index + 1 < this.#scopes.length) return this.#resolveColumn(path, index + 1);
-    if (path.startsWith("root.")) return [path];
     const above = nodes.length === 1 ? from : ["root"];
-    return spellingsOf(above.flatMap((prefix) => [`${prefix}.${path}`, `${prefix}.**.${path}`]));
+    return patternsOf([...above, ...above.map((prefix) => `${prefix}.**`)], path);
   }
 }
 
@@ -133,7 +132,11 @@ function withoutDevices(expression: string): string {
   return words.map((word) => word.slice(word.lastIndexOf(".") + 1).trim()).join("");
 }
 
-function spellingsOf(patterns: readonly string[]): readonly string[] {
+/** A query finds `s1` for `"s1"`, so the patterns come in both spellings. */
+function patternsOf(prefixes: readonly string[], path: string): readonly string[] {
+  if (path.length > MAX_PATH_LENGTH) return [];
+  if (prefixes.length * path.length > MAX_PATTERN_CHARS) throw tooManyNames();
+  const patterns = path.startsWith("root.") ? [path] : prefixes.map((prefix) => `${prefix}.${path}`);
   return [...new Set([...patterns, ...patterns.map(withoutNeedlessQuotes)])];
 }
 

@@ -9,6 +9,7 @@ import type { Place } from "../ast/ast.ts";
 import { type SignedText, signsIn } from "./name-operators.ts";
 import { placeOf, unquote } from "./operand.ts";
 import { scan } from "./scan.ts";
+import { MAX_SUBQUERY_DEPTH } from "./select-rules.ts";
 import {
   CloseRound,
   Comma,
@@ -120,6 +121,7 @@ class NameFinder {
     const first = this.#begin();
     if (first === undefined) return undefined;
     for (let at = first; at < this.#tokens.length; ) at = this.#read(at);
+    if (this.#scopes.length > MAX_SUBQUERY_DEPTH + 1) return undefined;
     if (this.#signed.length === 0 && this.#quoted.length === 0) return undefined;
     return { use: this.#use, scopes: this.#scopes, signed: this.#signed, quoted: this.#quoted };
   }

@@ -32,7 +32,7 @@ const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.IN
 const MIXED =
   "conditions on tags choose series, so only AND can join them to conditions on values or time: add parentheses, or use ALIGN BY TAGS, which allows OR";
 
-const MAX_SUBQUERY_DEPTH = 8;
+export const MAX_SUBQUERY_DEPTH = 8;
 
 interface Subquery {
   readonly select: SelectStatement;
