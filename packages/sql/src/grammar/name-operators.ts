@@ -63,15 +63,15 @@ interface Part {
 /** Yields the possible operands, in the order of their ends. The whole text is not among them. */
 function* partsOf({ text, signs, mayBeName, startsWithKeyword, endsWithKeyword }: SignedText): Generator<Part> {
   const endsWithOperator = !mayBeName && signs.at(-1) === text.length - 1;
-  const borders = [-1, ...signs, text.length];
-  const end = borders.length - 1;
+  const limits = [-1, ...signs, text.length];
+  const end = limits.length - 1;
   for (let to = 1; to <= end; to++)
     for (let from = Math.max(to === end ? 1 : 0, to - 1 - MAX_SIGNS_IN_OPERAND); from < to; from++) {
-      const part = text.slice((borders[from] as number) + 1, borders[to]);
+      const part = text.slice((limits[from] as number) + 1, limits[to]);
       const isKeyword = (from === 0 && startsWithKeyword) || (to === end && endsWithKeyword);
       if (isKeyword || part === "") {
         // Of two adjacent operators, the second is unary.
-        const fits = isKeyword || to === end || "+-".includes(text.charAt(borders[to] as number));
+        const fits = isKeyword || to === end || "+-".includes(text.charAt(limits[to] as number));
         if (fits && to === from + 1) yield { from, to, path: undefined };
       } else if (isConstant(part)) yield { from, to, path: undefined };
       // After a space, these characters would not begin a name.
