@@ -53,7 +53,7 @@ export interface ScopedName {
 export interface SignedName extends ScopedName, SignedText {}
 
 /** A token in double quotes, which the parser may read as a text. */
-export interface QuotedName extends ScopedName {
+interface QuotedName extends ScopedName {
   readonly text: string;
 }
 
