@@ -25,6 +25,7 @@ const PLANT = [
   series("live.kw", 0, { 100: 10, 200: 20, 600: 2, 700: 4 }),
   series("live.amps", 0, { 100: 1, 200: 2, 600: 3, 700: 4 }),
   series("live.state", 0, { 0: "run", 500: "stop" }),
+  series("live.setting", OLD, { 0: 1 }),
   series("live.level", 0, { 0: 10, 900: 20 }),
 ];
 
@@ -42,19 +43,24 @@ it.each([
   ["time_weighted_avg(kw) FROM (SELECT kw FROM root.p.old)", "", [3]],
   ["max(kw) FROM root.p.old", "GROUP BY EPISODE(kw > 0)", [5, 7]],
   ["sum(kw) FROM root.p.old", "GROUP BY time(1y)", [19]],
-])("SELECT %s %s advises a range that ends with old data", async (select, clause, truth) => {
-  const { note, advice } = await ask(`SELECT ${select} ${clause}`);
-  expect(note).toMatch(/^hint: .*until now.*time <= 1962-01-01T00:00:04/);
-  const values = truth.map((value) => expect.closeTo(value, 1));
-  expect(await ask(`SELECT ${select} WHERE ${advice} ${clause}`)).toMatchObject({ note: "", values });
+])("SELECT %s %s ends with old data, and needs no hint", async (select, clause, values) => {
+  expect(await ask(`SELECT ${select} ${clause}`)).toMatchObject({ note: "", values });
 });
 
 it.each([
-  "duration(kw) FROM root.p.old WHERE time < today()",
-  "duration(kw) FROM root.p.old WHERE root.p.live.level > 0 ALIGN BY DEVICE",
-  "duration(kw) AS n FROM (SELECT kw FROM root.p.old ALIGN BY DEVICE) ORDER BY n ALIGN BY DEVICE",
-])("SELECT %s says that old data still holds", async (select) => {
-  expect((await ask(`SELECT ${select}`)).note).toMatch(/^hint: the last point.* is at 1962/);
+  ["duration_if(kw > 0)", "", [2]],
+  ["avg(locf(kw))", "", [3]],
+  ["max(kw)", "GROUP BY EPISODE(kw > 0)", [5, 7]],
+  ["duration(kw)", "AND root.p.live.level > 0 ALIGN BY DEVICE", ["root.p.old", null]],
+])("SELECT %s %s with a lower bound advises a range that ends with old data", async (item, clause, values) => {
+  const select = (end: string): string => `SELECT ${item} FROM root.p.old WHERE time >= 1960-01-01 ${end} ${clause}`;
+  const { note, advice } = await ask(select(""));
+  expect(note).toMatch(/^hint: the last point of root.p.old is at 1962.*time < 1962-01-01T00:00:04/);
+  expect(await ask(select(`AND ${advice}`))).toMatchObject({ note: "", values });
+});
+
+it("a range that ends today still counts the silence", async () => {
+  expect((await ask("SELECT duration(kw) FROM root.p.old WHERE time < today()")).note).toMatch(/is at 1962/);
 });
 
 it("a device that stopped before the range needs a maximum age", async () => {
@@ -68,10 +74,6 @@ it.each([
   ["count(state), avg(kw) FROM (SELECT state, kw FROM root.p.live) GROUP BY state", "state is null in rows of kw"],
   ["duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 100) WHERE time >= 200", "hides the point"],
   ["increase(amps) FROM (SELECT amps FROM root.p.live WHERE time >= 200)", "hides the point"],
-  ["integral(v) FROM (SELECT locf(kw) AS v FROM root.p.live)", "integral(locf(v))"],
-  ["min(v) FROM (SELECT locf(level) AS v FROM root.p.live WHERE time >= 100)", "min(locf(v))"],
-  ["avg(v) FROM (SELECT locf(level) AS v, kw FROM root.p.live)", "time_weighted_avg(v)"],
-  ["avg(locf(level)) FROM root.p.live WHERE state != 'off' GROUP BY state", "time_weighted_avg"],
   // With locf in WHERE, the sum would include other points.
   ["max(locf(level)), sum(kw) FROM root.p.live WHERE state = 'stop'", "a query of its own"],
 ])("SELECT %s gets a hint with: %s", async (select, text) => {
@@ -81,14 +83,14 @@ it.each([
 it("a stopped device among live ones needs a maximum age", async () => {
   const select = (argument: string): string => `SELECT duration_if(${argument} > 0) FROM root.p.* GROUP BY LEVEL = 1`;
   expect((await ask(select("kw"))).note).toMatch(/root.p.old is at 1962.*maximum age/);
-  expect(await ask(select("locf(kw, 1s)"))).toMatchObject({ note: "", values: [4.9] });
+  expect(await ask(select("locf(kw, 1s)"))).toMatchObject({ note: "", values: [4.8] });
 });
 
 it.each([
-  "root.p.old GROUP BY time(2s)",
+  "root.p.old WHERE time >= 1962-01-01 GROUP BY time(2s)",
   "root.p.old WHERE time >= 1962-01-01 GROUP BY time(2s), LEVEL = 1",
-  "root.p.old GROUP BY time(2s) ALIGN BY TAGS()",
-  "(SELECT kw FROM root.p.old) GROUP BY time(2s)",
+  "root.p.old WHERE time >= 1962-01-01 GROUP BY time(2s) ALIGN BY TAGS()",
+  "(SELECT kw FROM root.p.old WHERE time >= 1962-01-01) GROUP BY time(2s)",
 ])("too many windows until now end at the last point: %s", async (rest) => {
   const { note, values } = await ask(`SELECT sum(kw) FROM ${rest}`);
   expect(values).toEqual([5, 7, 7]);
@@ -96,14 +98,15 @@ it.each([
 });
 
 it("windows that end early can be ordered by an alias", async () => {
-  expect((await ask("SELECT sum(kw) AS n FROM root.p.old GROUP BY time(2s) ORDER BY n DESC")).values).toEqual([
-    7, 7, 5,
-  ]);
+  expect(
+    (await ask("SELECT sum(kw) AS n FROM root.p.old WHERE time >= 1962-01-01 GROUP BY time(2s) ORDER BY n DESC"))
+      .values,
+  ).toEqual([7, 7, 5]);
 });
 
 it("the windows of all items end at the same point", async () => {
   const { note, values } = await ask(
-    "SELECT duration(kw), max(rpm * 2) FROM root.p.old, root.p.imported GROUP BY time(10s), TAGS(line)",
+    "SELECT duration(kw), max(rpm * 2) FROM root.p.old, root.p.imported WHERE time >= 1962-01-01 GROUP BY time(10s), TAGS(line)",
   );
   expect(values).toEqual(["a", 10, 1800, "a", 10, 1800, "a", 9.001, 1800]);
   expect(note.match(/the windows end.*/g)).toEqual([expect.stringContaining("1962-01-01T00:00:29")]);
@@ -118,8 +121,7 @@ it("too many windows still fail if the statement has an end, or the data spans t
 });
 
 it.each([
-  ["avg(locf(level)) FROM root.p.live", [15], [11]],
-  ["avg((locf(level)) * 1), count(kw) FROM root.p.live", [70 / 6, 4n], [11, 4n]],
+  ["min(locf(level) * -1) FROM root.p.live WHERE kw > 0", [-10], [-20]],
   ["max(locf(level)) FROM root.p.live WHERE state = 'stop'", [10], [20]],
 ])("SELECT %s keeps its result over rows, and advises one over time", async (select, ofRows, overTime) => {
   const { values, advice } = await ask(`SELECT ${select}`);
@@ -150,7 +152,9 @@ it.each([
   "duration_if(kw > 0) FROM root.p.off",
   "duration(kw, 1h), max(locf(kw)) FROM root.p.old",
   "duration(kw) FROM root.p.live",
-  "duration(kw) FROM root.p.old WHERE time >= now() - 30d",
+  "duration_if(kw > 0) FROM root.p.off WHERE time >= now() - 30d",
+  "duration(setting) FROM root.p.live WHERE time >= now() - 30d",
+  "duration(kw) FROM root.p.old WHERE time >= now() - 1d",
   "duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 100) WHERE time >= 600",
   "increase(amps) FROM (SELECT amps FROM root.p.live WHERE time >= 200) WHERE time >= 600",
   "integral(locf(v)), max(v) FROM (SELECT locf(kw) AS v FROM root.p.live)",
@@ -164,4 +168,16 @@ it.each([
   "duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 500)",
 ])("SELECT %s gets no hint", async (select) => {
   expect((await ask(`SELECT ${select}`)).note).toBe("");
+});
+
+it.each([
+  ["sum(locf(kw)) FROM root.p.live", /^sum of locf is ambiguous.*kw without locf.*IS NOT NULL.*time_weighted_avg/],
+  ["integral(v) FROM (SELECT locf(kw) AS v FROM root.p.live)", /integral\(locf\(.*WHERE v IS NOT NULL$/],
+  ["integral(locf(kw)), max(difference(kw * amps)) FROM root.p.live", /difference.*use two queries$/],
+  ["max(locf(kw)) FROM root.p.live WHERE time >= 150 AND time % 200 = 0", /compare time with timestamps/],
+])("SELECT %s is refused, with the ways to write it", async (select, message) => {
+  await expect(ask(`SELECT ${select}`)).rejects.toMatchObject({
+    code: "SQL_SEMANTIC",
+    message: expect.stringMatching(message),
+  });
 });

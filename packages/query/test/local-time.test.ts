@@ -67,7 +67,13 @@ describe.each<[string, string, Precision]>([
     "a held value is divided at local boundaries (on the coordinator: %s)",
     async (computesHere) => {
       const seconds = async (condition: string) =>
-        (await query(`SELECT duration(x) FROM root.a.d WHERE ${condition}`, [ticksAt(0)], computesHere))[0]?.[0];
+        (
+          await query(
+            `SELECT duration(x) FROM root.a.d WHERE time <= now() AND ${condition}`,
+            [ticksAt(0)],
+            computesHere,
+          )
+        )[0]?.[0];
       const toSeconds = ({ length }: readonly unknown[]) => (length * STEP_MS) / 1000;
       for (const hour of [0, 1, 2, 3])
         expect(await seconds(`hour() = ${hour} AND day() > 0`)).toBe(

@@ -30,8 +30,8 @@ function examplesOfFunctions(): readonly string[] {
   return Array.from(
     firstCells.join().matchAll(/`([^`]+)`/g),
     ([, example = ""]) =>
-      // A function of the time alone needs a series for its rows.
-      `SELECT ${example}${example.endsWith("time)") ? ", s" : ""} FROM root.sg.d1`,
+      // A function of the time alone needs a series for its rows. Only the first point is in the past, and must hold until now.
+      `SELECT ${example}${example.endsWith("time)") ? ", s" : ""} FROM root.sg.d1 WHERE time >= 0`,
   );
 }
 

@@ -50,7 +50,7 @@ describe("__endTime in the other clauses of time windows", () => {
   const PLANS = [
     ["count(s)", windows, ""],
     ["count(atan(s))", windows, ""],
-    ["count(locf(s))", windows, ""],
+    ["count_distinct(locf(s))", windows, ""],
     ["count(s)", windows, "ALIGN BY DEVICE"],
     ["count(s)", "WHERE time >= 0 AND time < 38 GROUP BY time(8ms)", ""],
     ["count(s)", `${windows}, LEVEL = 1`, ""],

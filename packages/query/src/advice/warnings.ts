@@ -9,7 +9,7 @@ import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import type { Note } from "../note.ts";
 import { notesOnRounding } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
-import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
+import { hintOnLocfAtPoints, hintOnStoppedDevice, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
 import { hintOnIncompleteRows, SKIPPED_AMOUNT, SKIPPED_ROWS } from "./incomplete-rows.ts";
 import {
@@ -23,7 +23,7 @@ import {
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
-const STATEMENT_CHECKS: readonly StatementCheck[] = [hintOnLocfOfRows, hintOnEndedHistory, hintOnSubqueryColumns];
+const STATEMENT_CHECKS: readonly StatementCheck[] = [hintOnLocfAtPoints, hintOnStoppedDevice, hintOnSubqueryColumns];
 
 /** Returns the hints for a statement and its subqueries. */
 export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {

@@ -14,7 +14,7 @@ import { TooManyWindows } from "../plan/clock.ts";
 import { isExact } from "../series.ts";
 import { withoutBuiltInItems } from "./built-in-columns.ts";
 import { bindClauses } from "./clauses.ts";
-import { completeSelect } from "./complete.ts";
+import { completeStatement } from "./complete.ts";
 import { mayEndEarly } from "./data-times.ts";
 import { TypeChoice } from "./mixed-types.ts";
 import { notFoundIn, parentsAmong } from "./parent-paths.ts";
@@ -75,13 +75,13 @@ export class Binder {
     const { input } = select;
     const known =
       parentPaths !== undefined && input.of === "series" ? { ...select, input: { ...input, parentPaths } } : select;
-    return await completeSelect(known, { run, runPlan, endsAtLastPoint });
+    return await completeStatement(known, { run, runPlan, endsAtLastPoint });
   }
 
   /** Binds another statement over the same series. */
   bindSimilar(statement: SelectStatement, run: QueryRun, runPlan: RunPlan): Promise<BoundSelect> {
     const select = this.#types.applyTo(bindClauses(statement, this.#options));
-    return completeSelect(select, { run, runPlan, endsAtLastPoint: false });
+    return completeStatement(select, { run, runPlan, endsAtLastPoint: false });
   }
 
   /** Resolves if a new fact is worth another attempt. Otherwise it throws the error that the user should see. */

@@ -2,17 +2,40 @@
 
 import { RingtideError } from "@ringtide/common";
 import { hasLagOfPoints, seriesIn } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
 import type { DialectRules } from "../api.ts";
 import type { BoundSelect, SplitPart } from "../bound-select.ts";
 import { aggregatesOf } from "../plan/outer-query.ts";
 import { semantic } from "../plan/select.ts";
+import { earlier, later } from "../ranges.ts";
 import { resolveBuiltInColumns } from "./built-in-columns.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { type BindContext, DataTimes } from "./data-times.ts";
 import { subqueryFor } from "./device-keys.ts";
-import { splitOf, UNGROUPED } from "./split.ts";
+import { endingAt, needsLastPoint } from "./last-point.ts";
+import { bindLocfAggregates } from "./locf-aggregates.ts";
+import { needsSplit, splitOf, UNGROUPED } from "./split.ts";
 
-export function completeSelect(select: BoundSelect, context: BindContext): Promise<BoundSelect> {
+export async function completeStatement(written: BoundSelect, context: BindContext): Promise<BoundSelect> {
+  const { rules, options } = context.run;
+  const select = rules.weightsLocf ? bindLocfAggregates(written, options.now) : written;
+  if (!rules.endsWithData || !needsLastPoint(select, options.now)) return await completeSelect(select, context);
+  const times = new DataTimes(context, completeLevel);
+  const open = endingAt(select, options.now);
+  // Inner queries are built from the end. Without them, the search runs beside that for the first point.
+  if (select.input.of !== "series" || needsSplit(open, options))
+    return await completeSelect(endingAt(select, await times.lastPointOfDevices(select)), context);
+  const search = times.lastPointOfDevices(select);
+  const completing = completeSelect(open, context);
+  // Neither may still be running if the other fails.
+  await Promise.allSettled([completing, search]);
+  const completed = await completing;
+  // The first point may have been written in the meantime.
+  const first = earlier(completed.parameters.firstPoint ?? MIN_TIME, options.now);
+  return endingAt(completed, later(first, await search));
+}
+
+function completeSelect(select: BoundSelect, context: BindContext): Promise<BoundSelect> {
   if (!context.endsAtLastPoint) return completeLevel(select, context);
   // If the windows must end early, they end at the same time in all parts of a split.
   return new DataTimes(context, completeLevel).withLastPoint(select).then((ended) => completeLevel(ended, context));

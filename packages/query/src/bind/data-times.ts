@@ -26,6 +26,7 @@ import { planOf } from "../plan/plan.ts";
 import { rangeOf } from "../plan/range.ts";
 import { setClockRange, setRows, setWindowsOf } from "../plan/sets.ts";
 import { earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
+import { lastTimesPlan } from "./last-point.ts";
 import { measurementsIn } from "./names.ts";
 
 export interface BindContext {
@@ -59,6 +60,14 @@ export class DataTimes {
     this.#context = context;
     this.#complete = complete;
     this.#now = context.run.options.now;
+  }
+
+  /** Returns the time of the last point of a statement's devices that is not in the future, or now if there is none. */
+  async lastPointOfDevices(select: BoundSelect): Promise<bigint> {
+    const times = await this.#inOwnRun(async (run) =>
+      rangeOfValues(await this.#context.runPlan(run, lastTimesPlan(select, run)), run.pacer),
+    );
+    return isEmptyRange(times) ? this.#now : times.to;
   }
 
   /** Ends open windows at the last point. Those of a subquery end first, because the outer ones follow them. */
@@ -122,7 +131,7 @@ export class DataTimes {
     if (!input.answer.hasTime) return outer;
     const select = narrowedTo(outer, rangeOfResult(input));
     if (!hasClock && !this.hasOpenRate(select)) return select;
-    const range = clockRange(rangeOf(select, this.#now), this.#now);
+    const range = clockRange(rangeOf(select, this.#now), select.parameters.lastPoint ?? this.#now);
     const times = range.from === MIN_TIME ? await this.#timesOfRows(input, range.to) : range;
     if (!hasClock) return withParameters(select, { rateRange: { from: times.from, to: times.to - 1n } });
     return isEmptyRange(times) ? withoutRows(select) : withParameters(select, { firstPoint: times.from });

@@ -70,7 +70,7 @@ export function splitOf(select: BoundSelect, options: QueryOptions): Split | und
   return needsSplit(select, options) ? new Splitter(select, options).split() : undefined;
 }
 
-function needsSplit(select: BoundSelect, options: QueryOptions): boolean {
+export function needsSplit(select: BoundSelect, options: QueryOptions): boolean {
   const { withoutNull, columnLimit, columnOffset } = select;
   if (expressionsOf(select).some(hasShift) || callsOf(select).some((call) => addsDevices(call, select))) return true;
   if (hasValueGroups(select) || hasEpisodes(select))

@@ -47,7 +47,10 @@ export function checkShifts(select: BoundSelect): void {
     refuse(`with more than ${MAX_SHIFTS} different durations`, "use lag, or several queries");
 }
 
-/** Returns the query for the points that a shift moves into the range. A range without an end reaches up to now. */
+/**
+ * Returns the query for the points that a shift moves into the range. A range without an end reaches up to now,
+ * or to the last point if the statement ends there.
+ */
 export function shiftedBack(select: BoundSelect, shift: TimeShift, now: bigint): BoundSelect {
   const { where, timeWindows, parameters } = select;
   const subquery = subqueryOf(select);
@@ -56,9 +59,10 @@ export function shiftedBack(select: BoundSelect, shift: TimeShift, now: bigint):
   const moved = { ...select, input, where: where && movedCondition(where, shift, now), isSingleTime: false };
   if (timeWindows?.kind === "range" && timeWindows.bounds === "(]" && shift.months > 0)
     throw semantic("time_shift by months needs windows that include their start: use GROUP BY ([start, end), …)");
-  const { windowEnds: ends } = parameters;
+  const { windowEnds: ends, lastPoint } = parameters;
   return withParameters(moved, {
     range: shiftedRange(select, shift, now),
+    lastPoint: lastPoint === undefined ? undefined : shift.backward(lastPoint),
     windowEnds: ends && { start: shift.backward(ends.start), end: shift.backward(ends.end) },
   });
 }
@@ -73,7 +77,7 @@ function shiftedRange(select: BoundSelect, shift: TimeShift, now: bigint): TimeR
   }
   const { from, to } = rangeOf(select, now);
   // Values hold until just before now, and the shifted period must have the same length.
-  const end = usesHeldValues(select) ? now - 1n : now;
+  const end = select.parameters.lastPoint ?? (usesHeldValues(select) ? now - 1n : now);
   const isOpen = to === MAX_TIME && select.timeWindows?.kind !== "range";
   return { from: shift.backward(from), to: endBefore(isOpen ? end : to, shift) };
 }

@@ -1,5 +1,6 @@
 import {
   type Call,
+  calledName,
   type Expression,
   entryOf,
   type FunctionName,
@@ -11,7 +12,7 @@ import {
 } from "@ringtide/sql";
 import type { DialectRules } from "../api.ts";
 import type { PlannedItem } from "../model.ts";
-import { FROM_FIRST_POINT, splitLastNode } from "./held.ts";
+import { FROM_FIRST_POINT, isHeldAggregate, splitLastNode } from "./held.ts";
 import { isOperand } from "./operands.ts";
 
 export type NameStyle = Pick<DialectRules, "namesAsTyped" | "namesInShort">;
@@ -121,7 +122,8 @@ function callName(call: Call, naming: Naming): string {
       return caseName(`CASE ${first}`, others);
     default: {
       const options = call.shownParameters ?? Array.from(parameters, ([key, value]) => `"${key}"="${value}"`);
-      return `${namesAsTyped ? typed : name}(${[...names, ...options].join(", ")})`;
+      const called = isHeldAggregate(call) ? calledName(name, typed) : name;
+      return `${namesAsTyped ? typed : called}(${[...names, ...options].join(", ")})`;
     }
   }
 }

@@ -245,7 +245,7 @@ function valuesOf({ function: name, inputs }: Call): readonly Expression[] {
 }
 
 /** True for an aggregate of `locf` over time whose arguments are constant in each interval. */
-function canReadIntervals(call: Call): boolean {
+export function canReadIntervals(call: Call): boolean {
   if (!aggregatesLocfOverTime(call) || valuesOf(call).some(changesContinuously)) return false;
   return !callsIn(call).some((inner) => isChoice(inner.function));
 }
@@ -261,9 +261,14 @@ function allowsIntervals(
 ): boolean {
   if (groupByRows !== undefined || isSingleTime) return false;
   if (conditions.some(readsPoints) || conditions.some(changesContinuously)) return false;
-  return !aggregates
+  return callNeedingRows(aggregates) === undefined;
+}
+
+/** Returns a call whose result the rows that begin intervals would change. It takes results of `withHeldSeries`. */
+export function callNeedingRows(aggregates: readonly Expression[]): Call | undefined {
+  return aggregates
     .flatMap(callsIn)
-    .some((call) => seesInsertedRows(call) || call.parameters?.get("ignoreNull") === "false");
+    .find((call) => seesInsertedRows(call) || call.parameters?.get("ignoreNull") === "false");
 }
 
 /** True for a function of consecutive rows whose argument may have a value in the rows that only begin an interval. */

@@ -77,10 +77,10 @@ const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map([
   ...SYNONYMS,
 ]);
 
-/** Returns the lower-case name by which a function was called: its own, a synonym such as `max`, or `count_if` for a `count`. */
+/** Returns the lower-case name by which a function was called: its own, a synonym such as `max`, or that of the function it replaces. */
 export function calledName(name: FunctionName, typed: string): string {
   const lowerCase = typed.toLowerCase();
-  return SYNONYMS.get(lowerCase) === name || lowerCase === "count_if" ? lowerCase : name;
+  return CALLED_NAMES.has(lowerCase) ? lowerCase : name;
 }
 
 /** Looks up a function by its case-insensitive name. */
