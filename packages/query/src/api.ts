@@ -246,6 +246,11 @@ export interface DialectRules {
   readonly findsDeepDevices: boolean;
   /** With ALIGN BY DEVICE, a single-quoted name that no device has becomes a constant text column. */
   readonly hasConstantColumns: boolean;
+  /**
+   * A relative name stands for the series of all devices at once: a condition must hold for all of them, and an
+   * expression has a column for each combination. Otherwise it means the same device throughout a statement.
+   */
+  readonly joinsDevices: boolean;
   /** `min_value` and `max_value` also accept TEXT and BOOLEAN. */
   readonly ranksAnyType: boolean;
   /** A path without wildcards that matches nothing is an error. If false, it is omitted, like a wildcard path. */
@@ -325,6 +330,7 @@ export const OWN_RULES: DialectRules = {
   selectsBelow: false,
   findsDeepDevices: false,
   hasConstantColumns: false,
+  joinsDevices: false,
   ranksAnyType: false,
   requiresSeries: true,
   hasNotes: true,

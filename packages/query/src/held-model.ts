@@ -56,6 +56,8 @@ export const OWN_SERIES = "";
 export const LENGTH_ITEM = -2;
 /** The item of the column that is true for the rows with a point, and false for those that only begin an interval. */
 export const POINT_ITEM = -3;
+/** The item of the columns that `RowColumn.pointsAt` refers to. */
+export const POINTS_OF_HELD_ITEM = -4;
 
 /**
  * The parameter that the planner adds to `integral` of held values. With `intervals`, a second input has the length of

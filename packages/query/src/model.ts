@@ -32,7 +32,7 @@ export interface PathTags {
   readonly condition: Predicate | undefined;
   /** The filter patterns that were written from root. They are read whatever their tags. */
   readonly fullPatterns: readonly string[];
-  /** With GROUP BY TAGS, the predicate refers to measurements, and each device is filtered by its own rows. */
+  /** If true, the predicate refers to measurements, and each device is filtered by its own rows. */
   readonly filtersDevices: boolean;
   /** If set, a selected pattern whose measurement is a wildcard matches only series of these types. */
   readonly wildcardTypes?: readonly SeriesType[] | undefined;
@@ -98,7 +98,24 @@ export interface Source {
   /** See `BoundSelect`. */
   readonly keepsMissing?: true;
   readonly held?: HeldAggregation;
+  /** The paths of FROM, if the columns of relative names need their `Match`. */
+  readonly matchedPaths?: readonly string[] | undefined;
+  /** Takes the place of `predicate` if the coordinator tests each match. */
+  readonly matchFilter?: MatchFilter | undefined;
+  /** The patterns of each name that replicas test in each device, without reporting whether any has it. */
+  readonly unreportedNames?: readonly (readonly string[])[] | undefined;
 }
+
+/** A WHERE clause that the step `compute` applies to each match of FROM. */
+export interface MatchFilter {
+  /** Its series are the names as written. */
+  readonly predicate: Predicate;
+  /** For each name, its index among the patterns and filter patterns for each FROM path. A full path has one. */
+  readonly patterns: ReadonlyMap<string, readonly number[]>;
+}
+
+/** The item of the columns that only a `MatchFilter` reads. */
+export const FILTER_ITEM = -5;
 
 /** The part of a query that one data group runs. */
 export interface Fragment extends AskedProperties {
@@ -316,7 +333,7 @@ export type ReplicaStep =
   /** Produces one row at `time`, filled from the surrounding points. */
   | { readonly kind: "fillAt"; readonly time: bigint; readonly rules: readonly FillRule[] };
 
-/** An expression over the columns that were read. It yields one column per combination of its operands' columns. */
+/** An expression over the columns that were read. It yields one column per combination of its operands' columns that agree in their `Match`. */
 export interface ComputedItem {
   readonly expression: Expression;
   /** The index of the item that was read for each operand, in order of appearance. */
@@ -328,6 +345,8 @@ export interface ComputedItem {
   readonly typeIfMissing?: SeriesTypeName;
   /** If set, the item is null in the rows that a `hold` step has inserted. */
   readonly isOnlyAtPoints?: boolean;
+  /** An earlier item. This one has no relative name, and is repeated for each match of that one, in its rows. */
+  readonly followsItem?: number | undefined;
 }
 
 /** Replaces points with held values, and drops the rows before the range. */
@@ -353,10 +372,12 @@ export interface SecondsStep {
 export interface ComputeStep {
   readonly kind: "compute";
   readonly items: readonly ComputedItem[];
-  /** The item that filters rows: a row is kept only if all columns of this item are true. */
+  /** The item that filters rows. It holds for a match if all the item's columns within that are true. */
   readonly condition?: number;
-  /** Set if the condition is the WHERE clause. */
+  /** Set if the step applies the WHERE clause: its condition, or the source's `matchFilter`. */
   readonly isWhere?: true;
+  /** True if the rows are points, and not windows. Each match then has only the rows in which it has a point. */
+  readonly ofPoints?: boolean;
   /** Whether to drop input rows that have values only in the condition's series. */
   readonly needsSelectedValue?: boolean;
   /** Whether to drop rows in which all result columns are null, other than those of constants and `tagItems`. */
@@ -463,6 +484,14 @@ export interface AggregateStep {
   /** If set, only windows with rows get a row, in ascending order. */
   readonly isSparse?: boolean;
   readonly descending: boolean;
+  readonly oneDevice?: OneDeviceRule | undefined;
+}
+
+/** A part of a statement that is refused if FROM has several matches. */
+export interface OneDeviceRule {
+  readonly part: string;
+  /** True if WHERE tests each device. The wildcards of a name then count like those of FROM. */
+  readonly isFiltered: boolean;
 }
 
 /** The GROUP BY LEVEL variant, which combines columns with the same level name. */
@@ -609,6 +638,12 @@ export interface KeyedColumn {
   readonly type: SeriesType;
 }
 
+/**
+ * The path that FROM stands for in a column. It also has that of each wildcard in the device part of the column's name,
+ * keyed by the name up to there. A column of full paths has no match, and agrees with all.
+ */
+export type Match = ReadonlyMap<string, string>;
+
 export type OperandColumn = Pick<RowColumn, "item" | "key" | "series" | "operands" | "source" | "isMissing">;
 
 export interface RowColumn extends KeyedColumn {
@@ -617,6 +652,9 @@ export interface RowColumn extends KeyedColumn {
   readonly series?: ResolvedSeries;
   /** The index of the FROM path, or combination of FROM paths, that the column belongs to. Defaults to 0. */
   readonly prefix?: number;
+  readonly match?: Match | undefined;
+  /** For the held values of one of several matches, the position of a column with the series' points. */
+  readonly pointsAt?: number;
   /** The columns that this one is computed from. */
   readonly operands?: readonly OperandColumn[];
   /** True if a device needs the first operand to have a result. Otherwise any operand is enough. */

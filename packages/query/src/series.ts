@@ -1,6 +1,6 @@
 import { PathPattern, RingtideError } from "@ringtide/common";
 import type { QueryPacer } from "./budget.ts";
-import type { DeviceSeries, Fragment, OperandColumn, ResolvedSeries, Source } from "./model.ts";
+import type { DeviceSeries, Fragment, OperandColumn, ResolvedSeries, RowsPlan, Source } from "./model.ts";
 
 /** The memory charged per resolved series, excluding its name. */
 const SERIES_BYTES = 160;
@@ -25,6 +25,11 @@ export function filtersEachDevice({ byDevice, pathTags }: Pick<Fragment, "byDevi
   return byDevice || pathTags?.filtersDevices === true;
 }
 
+/** True if the coordinator evaluates the filter, or applies the marks of one group. */
+export function filtersOnCoordinator({ source, steps }: Pick<RowsPlan, "source" | "steps">): boolean {
+  return source.matchFilter !== undefined || steps.some(({ kind }) => kind === "filter");
+}
+
 type TypedMeasurement = Pick<ResolvedSeries, "measurement" | "type">;
 
 /**
@@ -47,6 +52,11 @@ export function isSkipped(
 /** True if the path has no wildcards. */
 export function isExact(path: string): boolean {
   return new PathPattern(path).isExact;
+}
+
+/** True for a path from `root`, as opposed to a name below FROM. */
+export function isFullPath(path: string): boolean {
+  return path === "root" || path.startsWith("root.");
 }
 
 /** Defines path order, which compares whole paths by UTF-16 code units. */
@@ -147,8 +157,12 @@ function placesOf(texts: readonly string[]): ReadonlyMap<string, number> {
 
 function requireOne(names: readonly string[], places: ReadonlyMap<string, number>, found: MatchedSeries): void {
   if (!names.every(isExact) || names.some((name) => (found[places.get(name) ?? -1]?.length ?? 0) > 0)) return;
+  throw noSeriesError(names);
+}
+
+export function noSeriesError(names: readonly string[]): RingtideError {
   const message = `no series ${names.slice(0, 3).join(", ")}`;
-  throw new RingtideError("PATH_NOT_FOUND", message, { details: { paths: names } });
+  return new RingtideError("PATH_NOT_FOUND", message, { details: { paths: names } });
 }
 
 /** Returns the unmatched patterns among the FROM paths, the items and the filter operands. */

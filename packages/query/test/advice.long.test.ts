@@ -103,20 +103,27 @@ it.each<[string, readonly number[]]>([
   [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 5, 5]],
   [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous) ALIGN BY TAGS()`, [1, 1, 5, 5]],
   [`SELECT volts, amps ${A} ${LATER} FILL(previous)`, [100, 2, 200, 2]],
-  [`SELECT increase(kwh) ${ALL} ${RUNNING}`, [2, 20, 300]],
-  [`SELECT increase(kwh) ${ALL} ${RUNNING} GROUP BY LEVEL = 1`, [322]],
-  [`SELECT increase(kwh) ${ALL} WHERE state = 'running' GROUP BY LEVEL = 2`, [22, 300]],
   [`SELECT sum(parts) ${EAST} WHERE state = 'running' GROUP BY LEVEL = 1`, [10]],
-  [`SELECT count(parts) ${EAST} WHERE parts > 1 GROUP BY ([0, 40), 20ms), LEVEL = 1`, [1, 3]],
-  [`SELECT parts ${A}, root.plant.east.b WHERE parts > 2`, [3, 4, 5]],
-  [`SELECT max(parts) ${EAST} GROUP BY ([0, 40), 20ms) HAVING max(parts) > 1`, [2, 4, 5]],
-  [`SELECT sum(parts * kwh) ${EAST} GROUP BY LEVEL = 1`, [3620]],
-  [`SELECT count_if(parts > 1, 1) ${EAST} WHERE parts < 5 GROUP BY LEVEL = 1`, [1]],
 ])("the advised statement gives the truth: %s", async (sql, truth) => {
   const { hints } = await ask(sql);
   expect(hints).toEqual([expect.stringContaining(", write: ")]);
   const advised = hints.join().split(", write: ")[1] ?? "";
   expect(await ask(advised), advised).toEqual({ numbers: truth, hints: [] });
+});
+
+it.each<[string, readonly (number | null)[]]>([
+  [`SELECT increase(kwh) ${ALL} ${RUNNING}`, [2, 20, 300]],
+  [`SELECT increase(kwh) ${ALL} ${RUNNING} GROUP BY LEVEL = 1`, [322]],
+  [`SELECT increase(kwh) ${ALL} WHERE state = 'running' GROUP BY LEVEL = 2`, [22, 300]],
+  [`SELECT count(parts) ${EAST} WHERE parts > 1 GROUP BY ([0, 40), 20ms), LEVEL = 1`, [1, 3]],
+  [`SELECT parts ${A}, root.plant.east.b WHERE parts > 2`, [3, 5, 4, null]],
+  [`SELECT max(parts) ${EAST} GROUP BY ([0, 40), 20ms) HAVING max(parts) > 1`, [2, null, 4, 5]],
+  [`SELECT sum(parts * kwh) ${EAST} GROUP BY LEVEL = 1`, [3620]],
+  [`SELECT count_if(parts > 1, 1) ${EAST} WHERE parts < 5 GROUP BY LEVEL = 1`, [1]],
+  ["SELECT sum(*.parts) FROM root.plant.east WHERE *.parts > 2", [7, 5]],
+  [`SELECT e * 2 FROM (SELECT increase(kwh) AS e ${ALL} ${RUNNING} GROUP BY LEVEL = 1)`, [644]],
+])("a statement over several devices gives the truth without a hint: %s", async (sql, truth) => {
+  expect(await ask(sql)).toEqual({ numbers: truth, hints: [] });
 });
 
 it.each<[sql: string, advice: string, followed: string, truth: readonly number[]]>([
@@ -147,18 +154,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
     "start the range earlier",
     `SELECT min(amps) ${A} ${RANGE} GROUP BY time(50ms) FILL(previous) ALIGN BY TAGS()`,
     [1, 2],
-  ],
-  [
-    "SELECT sum(*.parts) FROM root.plant.east WHERE *.parts > 2",
-    "put the devices in FROM",
-    `SELECT sum(parts) ${EAST} WHERE parts > 2 ALIGN BY DEVICE`,
-    [7, 5],
-  ],
-  [
-    `SELECT e * 2 FROM (SELECT increase(kwh) AS e ${ALL} ${RUNNING} GROUP BY LEVEL = 1)`,
-    "use ALIGN BY TAGS()",
-    `SELECT e * 2 FROM (SELECT increase(kwh) AS e ${ALL} ${RUNNING} GROUP BY LEVEL = 1 ALIGN BY TAGS())`,
-    [644],
   ],
   [
     `SELECT sum(difference(kwh)) ${ALL} ALIGN BY TAGS()`,

@@ -30,7 +30,7 @@ describe("aggregates of several columns, or with parameters", () => {
       "SELECT max_by(time, s), count_time(*) FROM root.a.d1, root.b.d2 ALIGN BY DEVICE",
       ["Device max_by(Time, s) count_time(*)", " root.a.d1 1 6", " root.b.d2 1 2"],
     ],
-    ["SELECT count_time(*) FROM root.*.* GROUP BY ([0, 6), 4ms)", ["count_time(*)", "0 4", "4 2"]],
+    ["SELECT count_time(*.*.*) FROM root GROUP BY ([0, 6), 4ms)", ["count_time(*.*.*)", "0 4", "4 2"]],
     [
       "SELECT count_if(s > 4, 'ignoreNull'='true'), count_if(s > 4, 1), count_if(s > 4, KEEP < 2) FROM root.a.d1",
       [

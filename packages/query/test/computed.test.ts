@@ -56,8 +56,8 @@ describe("computed columns", () => {
     ]);
   });
 
-  it("are all combinations of the series, the left operand outermost", async () => {
-    const { names } = await answer("SELECT a + a FROM root.a.d1, root.a.d2");
+  it("are all combinations of the series of different wildcards, the left operand outermost", async () => {
+    const { names } = await answer("SELECT d*.a + *.a FROM root.a");
     expect(names).toEqual([
       "root.a.d1.a + root.a.d1.a",
       "root.a.d1.a + root.a.d2.a",
@@ -91,9 +91,11 @@ describe("computed columns", () => {
   it("are refused when there would be too many, before any row is read", async () => {
     const small = cluster();
     small.maxMemoryBytes = 60_000;
-    await expect(answer("SELECT a + a + a + a + a + a FROM root.a.*", small)).rejects.toMatchObject({
+    await expect(
+      answer("SELECT a.d*.a + a.*.a + a*.*.a + a*.d*.a + *a.*.a + a.*d*.a FROM root", small),
+    ).rejects.toMatchObject({
       code: "QUERY_TOO_LARGE",
-      message: expect.stringContaining("64 combinations of series"),
+      message: expect.stringContaining("30 or more combinations of series"),
     });
     expect(small.openStreams).toBe(0);
   });
@@ -119,7 +121,7 @@ describe("computed conditions", () => {
         [4, 4, 40],
       ]);
       expect(await rowsOf("SELECT count(a) FROM root.a.d1 WHERE NOT a * 20 > b")).toEqual([[undefined, 0n]]);
-      expect(await rowsOf("SELECT a FROM root.a.* WHERE a * 20 > 50 AND time < 5")).toEqual([]);
+      expect(await rowsOf("SELECT a FROM root.a.* WHERE root.a.*.a * 20 > 50 AND time < 5")).toEqual([]);
       expect(await rowsOf("SELECT a, b FROM root.a.* WHERE a * 20 > b AND time > 1 ALIGN BY DEVICE")).toEqual([
         [4, "root.a.d1", 4, 40],
       ]);

@@ -40,7 +40,7 @@ describe("data-driven windows", () => {
       ["avg(root.a.d1.s) + 1", "20 4.2"],
     ],
     ["SELECT sum(s) FROM root.a.d1 GROUP BY COUNT(s, 3) ORDER BY TIME DESC", ["sum(root.a.d1.s)", "30 9", "0 4"]],
-    ["SELECT count(s) FROM root.a.* GROUP BY SESSION(10ms)", ["count(root.a.d1.s) count(root.a.d2.s)", "0 8 8"]],
+    ["SELECT count(*.s) FROM root.a GROUP BY SESSION(10ms)", ["count(root.a.d1.s) count(root.a.d2.s)", "0 8 8"]],
     [
       "SELECT sum(t), __endTime AS e FROM root.a.d1 GROUP BY COUNT(t, 3) HAVING sum(t) > 6",
       ["sum(root.a.d1.t) e", "30 17 60"],

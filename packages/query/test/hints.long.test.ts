@@ -108,7 +108,7 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     `SELECT sum(power), count(power) ${A} WHERE 'running' = {state|locf(state)} AND time > 100 AND power > 0`,
     `select power{ -- kW\n |} ${A} where {state|locf(state)} in ('running') order by time desc limit 3{;|}`,
     `SELECT __endTime, max(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY ([0, 600), 100ms)`,
-    `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running'{| ALIGN BY DEVICE}`,
+    `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running'`,
     ...["ALIGN BY DEVICE", "ALIGN BY TAGS(vendor)", "GROUP BY TAGS(vendor)"].map(
       (clause) => `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running' ${clause}`,
     ),
@@ -143,14 +143,6 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "root.hall.d.flow has points at irregular times": [
     "SELECT {avg|time_weighted_avg}(flow) FROM root.hall.d GROUP BY time(8h, 6h)",
-  ],
-  "WHERE must be true for all devices": [
-    `SELECT {time|to_timestamp(time)} AS t, temperature ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
-    `SELECT temperature, {timestamp|to_timestamp(timestamp)} ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
-    "SELECT time, level FROM root.hall.c, root.hall.d WHERE level > 1{| ALIGN BY DEVICE}",
-    ...[50, 95, 100].map((limit) => `SELECT temperature ${ALL} WHERE temperature > ${limit}{| ALIGN BY DEVICE}`),
-    `SELECT count(temperature) ${A}, root.hall.b WHERE temperature > 95{ ; -- hot| ALIGN BY DEVICE}`,
-    `SELECT avg(power) ${ALL} WHERE locf(state) = 'running'{| ALIGN BY DEVICE}`,
   ],
   "has a value before the time range": [
     `SELECT {power, state|locf(power), locf(state)} ${A} ${LATER} FILL(previous)`,
@@ -238,12 +230,6 @@ describe.each([A, ALL])("a misspelled held series %s", (from) => {
       }
     },
   );
-});
-
-it("a suggestion does not select time as a series if no device of a pattern has one", async () => {
-  const { notes } = await ask("SELECT time AS t, temperature FROM root.*.a, root.*.b WHERE temperature > 95");
-  const { rows, result } = await new CountingCluster().rows(notes.at(-1)?.split(", write: ")[1] ?? "");
-  expect([rows.map(({ values }) => values), result.notes]).toEqual([[["root.hall.b", 20n, 99]], []]);
 });
 
 it.each([`SELECT avg(locf(power)) ${ALL} WHERE locf(ampz) > 0 ALIGN BY DEVICE`])(

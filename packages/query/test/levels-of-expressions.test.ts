@@ -25,8 +25,8 @@ describe("GROUP BY LEVEL", () => {
     ["SELECT sum(s + t) FROM root.b.*, root.b.d1 GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 10"]],
     ["SELECT count_if(s > 0, 1) AS x FROM root.a.*, root.a.d1 GROUP BY LEVEL = 0", ["x", " 2"]],
     ["SELECT sum(s + 1) * 2 AS x FROM root.a.* GROUP BY LEVEL = 1", ["x", " 86"]],
-    // Each s is combined with each t.
-    ["SELECT sum(s + t) FROM root.*.* GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 15"]],
+    // Only one device has both.
+    ["SELECT sum(s + t) FROM root.*.* GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 10"]],
     [
       "SELECT avg(s * 2), count(s) FROM root.a.* GROUP BY ([0, 20), 10ms), LEVEL = 1 HAVING count(s) > 2",
       ["avg(root.a.*.s * 2) count(root.a.*.s)", "0 8.666666666666666 3"],

@@ -35,9 +35,9 @@ it("wildcards without a match produce no columns, even in count_time", async () 
   expect(names).toEqual(["max_value(root.a.d.x)"]);
 });
 
-it("combines FROM paths in one order, whatever the aggregates", async () => {
+it("combines FROM paths for IoTDB clients in one order, whatever the aggregates", async () => {
   const itemsOf = async (first: string) => {
-    const { names } = await cluster.rows(`SELECT ${first} + min_time(x) FROM root.a.d, root.a.e`);
+    const { names } = await cluster.rows(`SELECT ${first} + min_time(x) FROM root.a.d, root.a.e`, "UTC", "iotdb-1");
     return names.map((name) => name.replaceAll(/^.*\(root.a.(.).*min_time\(root.a.(.).x\)$/g, "$1$2"));
   };
   expect(await itemsOf("max_value(x)")).toEqual(["dd", "de", "ed", "ee"]);

@@ -109,9 +109,11 @@ describe("raw results", () => {
   it("filter on values, also over groups: a missing value is false", async () => {
     expect((await plain("select temp from root.ln.d1 where hum > 40")).rows).toEqual([[3, 22.5]]);
     expect((await plain("select temp from root.ln.d1 where not hum > 41")).rows).toEqual([[1, 20.5]]);
-    expect((await plain("select temp from root.ln.d1, root.ln.d2 where temp > 10.5")).rows).toEqual([[3, 22.5, 11]]);
+    expect((await plain("select temp from root.ln.d1, root.ln.d2 where root.ln.*.temp > 10.5")).rows).toEqual([
+      [3, 22.5, 11],
+    ]);
     expect((await plain("select * from root.ln.d2 where root.ln.d1.hum >= 42")).rows).toEqual([[3, "b", 11]]);
-    expect((await plain("select temp from root.ln.* where temp > 0")).rows).toEqual([
+    expect((await plain("select temp from root.ln.* where root.ln.*.temp > 0")).rows).toEqual([
       [2, 21, 10],
       [3, 22.5, 11],
     ]);

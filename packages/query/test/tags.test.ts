@@ -121,11 +121,11 @@ describe("GROUP BY TAGS", () => {
     ]);
   });
 
-  it("says so if the paths of a condition make it hold for all devices at once", async () => {
+  it("applies a condition on a full path to all devices", async () => {
     const sql = "SELECT sum(used) FROM root.t.mem.* WHERE root.t.cpu.host:a.idle > 50 GROUP BY TAGS(host)";
     const { rows: found, result } = await cluster().rows(sql);
     expect(found.map(({ values }) => values.join())).toEqual(["a,1", "b,0"]);
-    expect(result.notes?.map(noteText)).toEqual([expect.stringContaining("all its devices at the same time")]);
+    expect(result.notes?.map(noteText)).toEqual([]);
   });
 
   it.each([false, true])("names a key that no series has (on the coordinator: %s)", async (computesHere) => {

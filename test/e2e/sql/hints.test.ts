@@ -8,9 +8,9 @@ import { sharedCluster } from "../../support/shared-cluster.ts";
 
 const MACHINES = "root.hints.hall.*";
 /** One hint precedes the rows. The other follows them, and is about a point that only a replica sees. */
-const SPANNING = `SELECT max(temperature) FROM ${MACHINES} WHERE temperature > 0`;
+const EMPTY = `SELECT max(temperature) FROM ${MACHINES} WHERE state = 'running'`;
 const GLITCHED = `SELECT increase(glitched) FROM ${MACHINES} ALIGN BY DEVICE`;
-const ALL_DEVICES = /hint: WHERE must be true for all devices/;
+const DIFFERENT_TIMES = /hint: temperature and state have points at different times/;
 const GLITCH = /hint: .*root\.hints\.hall\.m1\.glitched.*consumption/;
 
 let session: Session;
@@ -47,7 +47,7 @@ const continuous = (item: string, from: string): string =>
 const pageOf = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
 
 it.each([
-  [SPANNING, ALL_DEVICES],
+  [EMPTY, DIFFERENT_TIMES],
   [GLITCHED, GLITCH],
 ])("the library, the shell and HTTP show the hint of %s", async (sql, hint) => {
   expect(await hintsOf(sql)).toEqual([expect.stringMatching(hint)]);
@@ -67,9 +67,7 @@ it("HTTP ends a streamed result with the hints about its points", async () => {
 it.each([
   [alert("increase(glitched) > 100"), GLITCH],
   [continuous("increase(glitched)", "root.hints.hall.m1 GROUP BY time(1h)"), GLITCH],
-  [continuous("increase(kwh)", `${MACHINES} WHERE locf(open) GROUP BY time(1h), LEVEL = 1`), ALL_DEVICES],
-  [continuous("sum(kwh)", "root.hints.planned.* WHERE open GROUP BY time(1h), LEVEL = 1"), ALL_DEVICES],
-  [SPANNING.replace("FROM", "INTO root.hints.peaks(a, b) FROM"), ALL_DEVICES],
+  [EMPTY.replace("FROM", "INTO root.hints.peaks(a, b) FROM"), DIFFERENT_TIMES],
   ["SELECT increase(glitched) INTO root.hints.totals(x) FROM root.hints.hall.m1", GLITCH],
 ])("a statement whose rows nobody sees gets a hint: %s", async (sql, hint) => {
   const hints = await hintsOf(sql);

@@ -10,7 +10,6 @@ import {
   parse,
   type SelectStatement,
   type Statement,
-  seriesIn,
 } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { Binder } from "../bind/binder.ts";
@@ -32,7 +31,6 @@ const MAX_PREVIEW_BATCHES = 256;
 /** The time limit for all probes of one query. */
 const MAX_PROBE_MS = 1000;
 const SAMPLE_ROWS = 256;
-const TIME_SERIES = /\.time(?:stamp)?$/i;
 const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
 
 export interface CheckedSelect {
@@ -139,8 +137,8 @@ export class Probes {
   }
 
   /** Like `suggest`, but also returns undefined if the planner refuses the statement. */
-  async suggestValid(original: SelectStatement, edits: readonly Edit[], clause = ""): Promise<string | undefined> {
-    const suggestion = suggest(this.#run, original, edits, clause);
+  async suggestValid(original: SelectStatement, edits: readonly Edit[]): Promise<string | undefined> {
+    const suggestion = suggest(this.#run, original, edits);
     if (suggestion === undefined) return undefined;
     const { select, text } = suggestion;
     const { cluster, options, signal } = this.#run;
@@ -250,21 +248,18 @@ export interface Suggestion {
   readonly select: SelectStatement;
 }
 
-/** Edits the user's text, and appends `clause`. Returns undefined if nothing changes, or the outcome is invalid. */
+/** Edits the user's text. Returns undefined if nothing changes, or the outcome is invalid. */
 export function suggest(
-  { options: { sql = "", precision, zone }, notes }: QueryRun,
+  { options: { sql = "", precision, zone } }: QueryRun,
   original: SelectStatement,
   edits: readonly Edit[],
-  clause = "",
 ): Suggestion | undefined {
-  if (sql.length > MAX_STATEMENT_LENGTH || (edits.length === 0 && clause === "")) return undefined;
+  if (sql.length > MAX_STATEMENT_LENGTH || edits.length === 0) return undefined;
   try {
-    const text = `${oneLine(applyEdits(sql, edits)).replace(/ ?;$/, "")} ${clause}`.trim();
+    const text = oneLine(applyEdits(sql, edits)).replace(/ ?;$/, "").trim();
     const statement = parse(text, { precision, zone });
     const parsed = selectIn(statement, original);
     if (parsed === undefined) return undefined;
-    // The clause would apply to the outer query, or would need other targets in INTO.
-    if (clause !== "" && (statement.kind !== "select" || parsed.subquery !== undefined)) return undefined;
     // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
     const items = parsed.items.flatMap((item) =>
       isTimeName(item.expression)
@@ -277,14 +272,7 @@ export function suggest(
     // Privileges were checked only for the paths of the original.
     const allowed = new Set(readPaths(original));
     if (!readPaths(select).every((path) => allowed.has(path))) return undefined;
-    // With ALIGN BY DEVICE, the item `time` always names a series, and is a column of nulls if there is none.
-    const hasTimeSeries =
-      original.items.some(({ expression }) => isTimeName(expression)) &&
-      !notes.some(({ path = "" }) => TIME_SERIES.test(path));
-    const times =
-      clause === "" || hasTimeSeries ? [] : parsed.items.map(({ expression }) => expression).filter(isTimeName);
-    const timeEdits = times.flatMap(seriesIn).map(({ place }) => ({ place, name: "to_timestamp", argument: place }));
-    return { text: applyEdits(text, timeEdits), select };
+    return { text, select };
   } catch (error) {
     if (error instanceof RingtideError) return undefined;
     throw error;

@@ -42,6 +42,7 @@ import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
+import { isMeasurementName, mayMatchSeveralPaths } from "../plan/devices.ts";
 import { coveredRange, filtersDevices } from "../plan/held.ts";
 import { countsMixedRuns } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
@@ -49,7 +50,6 @@ import { interleavesDevices } from "../plan/sets.ts";
 import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
-import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
 import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
 import { NOTES_OBSERVER, runWithNotes } from "./observer.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
@@ -90,8 +90,6 @@ interface Inspection {
   readonly preview: Preview;
   readonly probes: Probes;
   readonly decreases: DecreaseObserver | undefined;
-  /** The hint for a condition or an expression that spans devices. */
-  readonly joint: string | undefined;
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
@@ -106,11 +104,10 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
     if (rows.foundNothing !== true || run.options.isStored === true) {
       const checked = { run, select, probes: new Probes(run, binder, runWithNotes), plan };
       hints.push(...(await checkStatement(checked)).map(hintNote));
-      const joint = await hintOnJointDevices(checked);
-      const text = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
+      const text = plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined;
       let hint = optionalHint(text);
       if (suspects !== undefined && rows.foundNothing !== true) {
-        const inspection = { ...checked, suspects, preview: new Preview(rows), joint, decreases };
+        const inspection = { ...checked, suspects, preview: new Preview(rows), decreases };
         const empty = await findEmptyItems(inspection, new Probes(run, binder, runWithNotes));
         if (hints.length === 0) hint = await findHint(inspection, empty);
         batches = inspection.preview.replay();
@@ -166,7 +163,7 @@ function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
 }
 
 function mixingCallOf(select: SelectStatement): Call | undefined {
-  if (!interleavesDevices(outlineOf(select)) || !mayMatchSeveralDevices(select)) return undefined;
+  if (!interleavesDevices(outlineOf(select)) || !mayMatchSeveralPaths(namesOf(select.from))) return undefined;
   return valueItemsOf(select).flatMap(callsIn).find(readsConsecutivePoints);
 }
 
@@ -216,11 +213,11 @@ function optionalHint(text: string | undefined): Note | undefined {
 }
 
 async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Promise<Note | undefined> {
-  const { suspects, preview, joint } = inspection;
-  if (preview.failure !== undefined) return optionalHint(joint);
+  const { suspects, preview } = inspection;
+  if (preview.failure !== undefined) return undefined;
   const text = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
   if (text !== undefined) return { kind: "differentTimes", level: "hint", text };
-  let hint = joint ?? (await hintOnMixedDevices(inspection));
+  let hint = await hintOnMixedDevices(inspection);
   if (empty.size === 0) hint ??= await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection));
   if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
@@ -253,25 +250,21 @@ function itemsWithValues(
 
 /** Gives advice if the statement would have the values that it lacks now, were its series to hold. */
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
-  const { select, suspects, probes, joint } = inspection;
+  const { select, suspects, probes } = inspection;
   const { filters, operands } = suspects;
-  const clause = joint === undefined ? "" : clausePerDevice(select);
   if (select.offset > 0 || filters.length + operands.length === 0) return undefined;
-  const perDevice = select.groupByLevels === undefined ? { alignByDevice: true } : { alignByTags: { keys: [] } };
-  const aligned = clause === "" ? select : { ...select, ...perDevice };
   const hasValuesIfHeld = (paths: readonly PathText[]): Promise<boolean> =>
     probes.some(
-      withHeld(aligned, paths),
+      withHeld(select, paths),
       (batch, columns) => itemsWithValues(inspection, empty, batch, columns).size > 0,
     );
-  if (clause !== "" && (await hasValuesIfHeld([]))) return undefined;
   // A probe may read the whole range, so a sample first rules out series that are written together.
   const names = namesOf([
     ...(operands.length > 0 ? operands : valueItemsOf(select).flatMap(measurementsIn)),
     ...filters,
   ]);
   const sample = sampleOf(
-    { ...select, alignByDevice: filtersDevices(outlineOf(aligned)) },
+    { ...select, alignByDevice: filtersDevices(outlineOf(select)) || names.every(isMeasurementName) },
     names.map(seriesNamed),
     timeConditionOf(inspection),
   );
@@ -279,16 +272,15 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
     columns.some((column) => presentRows(column, 0, rows).length < rows),
   );
   if (!hasNulls) return undefined;
-  const alsoJoint = clause === "" ? "" : `, and without ${clause} the statement combines all devices`;
-  const reason = `${names.join(" and ")} ${DIFFERENT_TIMES}${alsoJoint}`;
+  const reason = `${names.join(" and ")} ${DIFFERENT_TIMES}`;
   const edits = filters.map(withLocf);
   // Operands that share their times must not hold, or they would count again at each point of the filter.
   if (filters.length > 0 && (await hasValuesIfHeld(filters))) {
-    const text = await probes.suggestValid(select, edits, clause);
+    const text = await probes.suggestValid(select, edits);
     return `${reason}. To test the latest value at each time, ${text === undefined ? "use locf in WHERE" : `write: ${text}`}`;
   }
   if (operands.length === 0 || !(await hasValuesIfHeld([...filters, ...operands]))) return undefined;
-  return `${reason}. ${await adviceOnOperands(inspection, edits, clause)}`;
+  return `${reason}. ${await adviceOnOperands(inspection, edits)}`;
 }
 
 /** Changes the tree instead of the text, which lacks the time range of a dashboard, an alert or a continuous query. */

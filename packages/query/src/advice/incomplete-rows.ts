@@ -7,7 +7,8 @@ import { splitLastNode } from "../expressions/held.ts";
 import type { Findings } from "../findings.ts";
 import type { ComputedItem, ComputeStep, Step } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
-import type { ComputedColumn, InputObserver } from "../operators/compute.ts";
+import type { InputObserver } from "../operators/compute.ts";
+import type { ComputedColumn } from "../operators/computed-columns.ts";
 import { partitioned } from "../partitions.ts";
 import type { FindingSummary } from "./hint-probes.ts";
 import { adviceOnSums, DIFFERENT_TIMES, HOLD_ONE_OPERAND, isAdditive } from "./operand-advice.ts";
@@ -46,7 +47,7 @@ export function incompleteRowsObserver(
   };
 }
 
-/** True for arithmetic on the points of several series, except for the pairs of devices that a wildcard in FROM forms. */
+/** True for arithmetic on the points of several series, except for the pairs of devices that different wildcards form. */
 function combinesPoints({ expression }: ComputedItem, { column: { operands = [] } }: ComputedColumn): boolean {
   if (operands.length < 2 || operands.some(({ isMissing }) => isMissing)) return false;
   const paths = seriesIn(expression);

@@ -4,14 +4,14 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
 import { type BoundSelect, keyNamesOf, seriesInputOf } from "../bound-select.ts";
 import { Catalog } from "../coordinator/catalog.ts";
-import { addNote, hintOnKeys, noMatch, noteOn } from "../coordinator/missing-paths.ts";
+import { addNote, hintOnKeys, noMatch, noteOn, withoutSeries } from "../coordinator/missing-paths.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
 import { type Note, plainNote } from "../note.ts";
 import { partitioned } from "../partitions.ts";
 import { replicaKeyOf } from "../plan/keys.ts";
 import { leafSeries } from "../plan/range.ts";
-import { type MatchedSeries, missingNames } from "../series.ts";
+import { isExact, type MatchedSeries, missingNames } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 
 const MAX_NOTES = 3;
@@ -23,7 +23,8 @@ const MAX_PATTERNS = 256;
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
 export async function noteSelected(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
   if (!source.rules.hasNotes || source.pathTags?.rowMarker !== undefined) return;
-  const missing = missingNames(source, found);
+  const unreported = await withoutSeries(run, source.unreportedNames?.filter((paths) => !paths.every(isExact)) ?? []);
+  const missing = [...missingNames(source, found), ...unreported.flatMap((patterns) => patterns.slice(0, 1))];
   const condition = source.pathTags?.condition;
   if (condition !== undefined) return missing.length === 0 ? undefined : noteUnchosen(run, missing, condition);
   if (missing.length > 0) return noteMissing(run, missing);

@@ -33,15 +33,14 @@ export function combinationsIn(item: Expression): readonly Expression[] {
   return (aggregates.length > 0 ? aggregates : [item]).filter((part) => namesOf(measurementsIn(part)).length > 1);
 }
 
-/** `edits` and `clause` are what the statement's condition needs. */
+/** `edits` are what the statement's condition needs. */
 export async function adviceOnOperands(
   { run, select, probes }: CheckedSelect,
   edits: readonly Edit[],
-  clause: string,
 ): Promise<string> {
   const parts = combinationsOf(select);
   const suggestWith = (own: readonly Edit[]): Promise<string | undefined> =>
-    probes.suggestValid(select, [...edits, ...own], clause);
+    probes.suggestValid(select, [...edits, ...own]);
   if (parts.every(isTotal)) return adviceOnZeros(await suggestWith(withZeros(run, parts)));
   const aggregates = parts.map(aggregateOf);
   if (aggregates.includes("integral"))

@@ -5,6 +5,7 @@ import type { QueryRun } from "../coordinator/reply.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { checkColumnOffset } from "../operators/columns.ts";
+import { matchesDevices, testsEachDevice } from "../plan/devices.ts";
 import { usesHeldValues } from "../plan/held.ts";
 import { sourceOf } from "../plan/select.ts";
 import { checkFound, findSeries } from "../series.ts";
@@ -19,7 +20,11 @@ export async function withChosenSeries(select: BoundSelect, run: QueryRun): Prom
   const isJoined = rest.shape === "devices" || (columnLevelsOf(rest) ?? rest.groupByRows) !== undefined;
   // With a condition on tags, the selected series decide which devices a filter reads.
   const decidesFilter = rest.parameters.tagCondition !== undefined && seriesIn(rest.where).length > 0;
-  if (isJoined || decidesFilter || usesHeldValues(select) || !rest.items.every(isOfSeries)) return select;
+  // Full paths would not say which device a condition tests.
+  const testsDevices =
+    testsEachDevice(rest, run.rules) || (rest.having !== undefined && matchesDevices(rest, run.rules));
+  if (isJoined || decidesFilter || testsDevices || usesHeldValues(select) || !rest.items.every(isOfSeries))
+    return select;
   const found = await seriesOfItems(select, run);
   if (found.length === 0) return rest;
   checkColumnOffset(columnOffset, found.length);

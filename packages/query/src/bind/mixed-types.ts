@@ -176,7 +176,7 @@ async function countPaths(
 ): Promise<readonly CountedPath[]> {
   const uses = pathUsesOf(select);
   const read: BoundSelect = select.shape === "sets" ? { ...select, shape: "devices" } : select;
-  const filtersDevices = read.shape === "devices" || pathTagsOf(select)?.filtersDevices === true;
+  const filtersDevices = read.shape === "devices" || pathTagsOf(select, options.rules)?.filtersDevices === true;
   const ownPatterns = ({ text }: PathUse): readonly string[] => patternsOfPath(text, read, options);
   // `*` also selects deeper devices, and a filter reads the measurements of each selected device.
   const devices = new Set(

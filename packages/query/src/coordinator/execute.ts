@@ -48,6 +48,7 @@ import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
+import { checkTestedNames } from "./missing-paths.ts";
 import type { StepObserver } from "./observer.ts";
 import { addReferences, laterPointsReader } from "./references.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
@@ -82,7 +83,8 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   filter: (rows, _, run) => filterRows(rows, run),
   windows: windowsOfRows,
   level: (rows, _, run) => mergeLevels(rows, run),
-  notes: (rows) => rows,
+  notes: (rows, _, { query, source }) =>
+    source.unreportedNames === undefined ? rows : checkTestedNames(query, source).then(() => rows),
   setNotes: (rows) => rows,
   tags: rowsOfTags,
   columns: arrangeColumns,

@@ -156,7 +156,7 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
     case "tags":
       return `make a row for each value of the tags ${step.keys.join(", ")}`;
     case "compute":
-      return step.condition === undefined ? "compute" : "filter and compute";
+      return (step.condition ?? step.isWhere) === undefined ? "compute" : "filter and compute";
     case "reverse":
       return "turn to descending time";
     case "choose":

@@ -122,7 +122,14 @@ function ofOneDevice(source: Source, device: string): Source {
 
 /** Removes the value filter from the source. */
 function withoutFilter(source: Source): Source {
-  return { ...source, predicate: undefined, compared: [], filterPatterns: [], filterGroup: undefined };
+  return {
+    ...source,
+    predicate: undefined,
+    matchFilter: undefined,
+    compared: [],
+    filterPatterns: [],
+    filterGroup: undefined,
+  };
 }
 
 interface OutsideRow {
@@ -208,8 +215,9 @@ class OutsideSearch {
   /** Returns, for each column, the time of the nearest point in the range that passes the filter. */
   async #nearestTimes(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
     const source = this.#source;
-    if (source.predicate === undefined) return await this.#times(source, range, side);
     const unfiltered = withoutFilter(source);
+    // Only the windows show whether a point passes a `matchFilter`.
+    if (source.predicate === undefined) return await this.#times(unfiltered, range, side);
     const there = [
       ...(await this.#times(unfiltered, range, "before")),
       ...(await this.#times(unfiltered, range, "after")),

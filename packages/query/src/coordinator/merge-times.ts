@@ -4,7 +4,7 @@ import { type KeyedColumn, type RowColumn, type Rows, type RowsPlan, WHOLE, type
 import { aggregateColumns, keyedColumns, SentColumns, seriesKey } from "../operators/aggregate-columns.ts";
 import { levelColumns } from "../operators/level.ts";
 import { mergeByTime } from "../operators/merge.ts";
-import { isSelected } from "../series.ts";
+import { filtersOnCoordinator, isSelected } from "../series.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
 /** Merges the groups' rows into one row per distinct timestamp, with their columns concatenated in group order. */
@@ -27,7 +27,7 @@ const MARK: RowColumn = { name: "", type: DataType.BOOLEAN, aggregate: undefined
 function seriesOf(reply: GroupReply, { source, replicaSteps, steps }: RowsPlan): Rows {
   const marks = replicaSteps.some(({ kind }) => kind === "mark");
   // If the coordinator evaluates the filter, it also needs the filter's series.
-  const sendsAll = !marks && steps.some(({ kind }) => kind === "filter");
+  const sendsAll = !marks && filtersOnCoordinator({ source, steps });
   const sent = sendsAll ? reply.series : reply.series.filter((series) => isSelected(series, source));
   const columns = sent.map((series): RowColumn => {
     const { path, type } = series;

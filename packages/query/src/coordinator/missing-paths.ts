@@ -1,7 +1,10 @@
 /* Explains why a path matches nothing, for SHOW, EXPLAIN DELETE and the notes of a SELECT. */
 
 import { editDistance, PathPattern, splitPath } from "@ringtide/common";
+import type { Source } from "../model.ts";
 import type { Note } from "../note.ts";
+import { groupsOf } from "../plan/select.ts";
+import { isExact, noSeriesError } from "../series.ts";
 import { Catalog } from "./catalog.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS } from "./tag-lists.ts";
@@ -14,6 +17,28 @@ const MAX_NODES = 16;
 /** Shortens the long paths in a note, so that its reason is still there when the note is truncated. */
 export function withShortPaths(note: string): string {
   return note.replace(/\S{164,}/g, (path) => `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed());
+}
+
+/** Returns the patterns of those names that have no series. */
+export async function withoutSeries(
+  run: QueryRun,
+  names: readonly (readonly string[])[],
+): Promise<readonly (readonly string[])[]> {
+  const missing: (readonly string[])[] = [];
+  for (const patterns of names) {
+    const found = await run.followUp((own) =>
+      new Catalog(own).someSeries(patterns, 1, groupsOf(own.cluster, patterns)),
+    );
+    if (found.length === 0) missing.push(patterns);
+  }
+  return missing;
+}
+
+/** Like `checkFound`, for the names that replicas do not report. */
+export async function checkTestedNames(run: QueryRun, source: Source): Promise<void> {
+  if (source.keepsMissing === true || source.pathTags?.condition !== undefined) return;
+  const [missing] = await withoutSeries(run, source.unreportedNames?.filter((paths) => paths.every(isExact)) ?? []);
+  if (missing !== undefined) throw noSeriesError(missing);
 }
 
 /** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */

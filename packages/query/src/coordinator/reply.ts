@@ -190,11 +190,6 @@ export class QueryRun {
     return this.cluster.askLater?.(attempt) ?? attempt(this.cluster);
   }
 
-  /** The series that the groups have named. For a query that streams its devices, these are only examples. */
-  *listedSeries(): Generator<ResolvedSeries> {
-    for (const { series } of this.#replies) yield* series;
-  }
-
   /** What the groups have sent so far. */
   get received(): Received {
     const { receivedBytes, blocks } = this.#replies.reduce(addTraffic, this.#followUps);

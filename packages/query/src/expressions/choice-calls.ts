@@ -17,6 +17,8 @@ export interface ChoiceCall {
   readonly type: SeriesType;
   /** The evaluation stage, from 0. It is higher than that of any call in the input. */
   readonly stage: number;
+  /** If set, the call skips the rows in which the column at this position is not true. They are no gaps. */
+  readonly flags?: number;
 }
 
 export interface WithoutChoices {

@@ -10,7 +10,7 @@ import {
   type PathText,
   type TimeExpression,
 } from "@ringtide/sql";
-import { TAKES_NULL } from "./nulls.ts";
+import { propagatesNull, TAKES_NULL } from "./nulls.ts";
 
 /** An input that is read before an expression is evaluated: a series or an aggregate. */
 export type Operand = { readonly kind: "series"; readonly path: PathText } | AggregateCall;
@@ -73,4 +73,11 @@ export function usesGaps(expression: Expression): boolean {
     expression,
     (call) => (TAKES_NULL.includes(call.function) || looksAtGaps(call)) && call.inputs.some(joinsRows),
   );
+}
+
+/** True if a row in which all series are null may have a result, or change that of another row. */
+export function seesEmptyRows(expression: Expression): boolean {
+  const countsEmptyRows = (call: Call): boolean =>
+    isChoice(call.function) && (looksAtGaps(call) || !call.inputs.every(propagatesNull));
+  return !propagatesNull(expression) || hasCall(expression, countsEmptyRows);
 }

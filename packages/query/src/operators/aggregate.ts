@@ -3,6 +3,7 @@ import { entryOf, type RowWindows, resultTypeOf } from "@ringtide/sql";
 import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
+import { fromPathsOf, hasSeveralMatches, jointMatch, levelMatch } from "../expressions/matches.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
@@ -26,8 +27,15 @@ import { filterPartitions, type PartitionedBatch, startOf } from "../partitions.
 import { ALL_TIMES } from "../ranges.ts";
 import { sourceOfColumn } from "../series.ts";
 import type { WindowSpec } from "../window-spec.ts";
-import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
-import { type Combination, inOrderOfPrefixes } from "./compute.ts";
+import {
+  aggregateColumns,
+  aggregateTypeOf,
+  columnKey,
+  levelKey,
+  levelOfDevice,
+  seriesKey,
+} from "./aggregate-columns.ts";
+import { type Combination, operandCombinations } from "./computed-columns.ts";
 import type { StepContext } from "./context.ts";
 import type { ReadColumn } from "./held/combinations.ts";
 import { mergeAggregates, nameAtLevel } from "./level.ts";
@@ -65,7 +73,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
   const ofItems = step.items.map((aggregate) => argumentsOf(aggregate, rows.columns));
   const outputs = step.items.flatMap(({ name, called, parameters, role }, item) =>
     (ofItems[item] ?? []).map(({ column: input, inputs }): Output => {
-      const { key, prefix = 0, operands = [], needsFirstOperand } = input;
+      const { key, prefix = 0, operands = [], needsFirstOperand, match } = input;
       const { takes, result } = entryOf(name);
       const read = inputs.map((at) => rows.columns[at] as RowColumn);
       // Both check the same types, but clients know the wording of their errors.
@@ -84,6 +92,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
         operands,
         needsFirstOperand,
         isMissing,
+        match,
       };
       const call = { name, inputs, parameters, type };
       if (role === "end" && step.windows?.kind === "episode")
@@ -93,7 +102,21 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
       return { column: hasOwnSource ? { ...column, source: key } : column, call };
     }),
   );
-  return computeOutputs(rows, outputs, step, run);
+  // The checks of keys and deciders have more specific messages.
+  const result = computeOutputs(rows, outputs, step, run);
+  checkOneDevice(rows.columns, step);
+  return result;
+}
+
+function checkOneDevice(columns: readonly RowColumn[], { oneDevice }: AggregateStep): void {
+  if (oneDevice === undefined) return;
+  const paths = fromPathsOf(columns);
+  if (oneDevice.isFiltered ? !hasSeveralMatches(columns) : paths.length <= 1) return;
+  const examples = paths.length > 1 ? `, such as ${paths[0]} and ${paths[1]}` : "";
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `${oneDevice.part} needs the rows of one device, but finds several${examples}: add ALIGN BY DEVICE`,
+  );
 }
 
 /** Aggregates series that are aligned by time into the columns that replicas would send for the step. */
@@ -246,7 +269,7 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     });
   }
   if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));
-  const combine = aggregate.isPerDevice === true ? combinationsWithinDevices : inOrderOfPrefixes;
+  const combine = aggregate.isPerDevice === true ? combinationsWithinDevices : operandCombinations;
   const combinations: Iterable<Combination> = name === "count_time" ? [{ operands: all, prefix: 0 }] : combine(lists);
   return Array.from(combinations, ({ operands: read, prefix }): Argument => {
     if (text === undefined) checkedType(aggregate, read);
@@ -254,7 +277,7 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     const type = read[0]?.type ?? DataType.TEXT;
     const operands = read.flatMap((column) => column.operands ?? []);
     const column = { name: key, key, aggregate: undefined, item: WHOLE, type, operands, prefix };
-    return { column, inputs: read.map(({ at }) => at), parameters };
+    return { column: { ...column, match: jointMatch(read) }, inputs: read.map(({ at }) => at), parameters };
   });
 }
 
@@ -352,6 +375,7 @@ export function aggregateLevels(
   const ofAll = items.find(({ name }) => name === "count_time");
   if (ofAll !== undefined)
     throw new RingtideError("UNSUPPORTED", `${ofAll.called} counts the rows of all series together, not by level`);
+  checkOneDevice(rows.columns, step);
   const { rules } = run.source;
   const found = run.source.tagKeys === undefined ? [] : run.found.flat();
   const tagged = new Map(found.map((series) => [series.path, series]));
@@ -406,7 +430,8 @@ export function aggregateLevels(
       return { ...column, series, name: `${called}(${key.slice(series.tags.length + 1)})` };
     const path = sourceOfColumn(input);
     const source = path === undefined ? key : nameAtLevel(named, item, levelOfPath(path, levels));
-    return { ...column, source, name: `${called}(${key})` };
+    const match = levelMatch(input.match, (device) => levelOfDevice(device, levels));
+    return { ...column, source, match, name: `${called}(${key})` };
   };
   return { ...rows, columns: columns.map(withName), batches };
 }

@@ -35,6 +35,7 @@ import {
   startOf,
   withColumns,
 } from "../partitions.ts";
+import { trueRows } from "./filter.ts";
 import { mergeByTime, rowsPerBatch, type TypedStream } from "./merge.ts";
 import { aggregateOver } from "./over.ts";
 import { Parts } from "./parts.ts";
@@ -138,8 +139,7 @@ async function* addNeighbours(
     for (const rows of splitBatch(partitioned(input), rowsPerBatch(columns.length)))
       for await (const [batch, inputs] of parts.slices(rows, (part) => runAll(runs, programInput(part, options)))) {
         const results = kept.map((at) => columnAt(batch, at));
-        for (const [at, call] of functions.entries())
-          results.push(await call.next({ ...batch, columns: [inputs[at] as Column] }));
+        for (const [at, call] of functions.entries()) results.push(await call.next(batch, inputs[at] as Column));
         yield withColumns(batch, arranged(columns.length, batch.rows, results, places));
       }
   }
@@ -175,12 +175,13 @@ class NeighbourCall {
     this.#reservedBytes = bytes;
   }
 
-  /** The only column of the batch is the function's input. */
-  async next(input: PartitionedBatch): Promise<Column> {
-    const { function: name, parameters, type } = this.#call;
+  /** `argument` has the function's input in these rows. */
+  async next(rows: PartitionedBatch, argument: Column): Promise<Column> {
+    const { function: name, parameters, type, flags } = this.#call;
+    const input = { ...rows, columns: [argument] };
     const { descending, pacer } = this.#options;
     const make: NeighbourMaker = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName];
-    const mask = this.#firsts?.maskOf(input);
+    const mask = flags === undefined ? this.#firsts?.maskOf(input) : trueRows(columnAt(rows, flags), rows.rows);
     const batch = mask === undefined ? input : filterPartitions(input, mask);
     const results: ColumnBatch[] = [];
     for (const [at, partition] of batch.partitions.entries()) {

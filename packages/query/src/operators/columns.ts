@@ -1,19 +1,24 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import { type AggregateName, entryOf } from "@ringtide/sql";
 import { areAllColumns, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
+import { levelMatch, matcherOf } from "../expressions/matches.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import {
+  FILTER_ITEM,
+  type Match,
   type PlannedColumn,
   type PlannedItem,
   type PlannedKey,
+  type ResolvedSeries,
   type RowColumn,
   type Rows,
+  type Source,
   type Step,
   WHOLE,
 } from "../model.ts";
 import { filterPartitions, mapBatches, partitioned, withColumns } from "../partitions.ts";
-import { isExact } from "../series.ts";
-import { seriesKey } from "./aggregate-columns.ts";
+import { isExact, isFullPath } from "../series.ts";
+import { levelOfDevice, seriesKey } from "./aggregate-columns.ts";
 import type { StepContext } from "./context.ts";
 import { rowsWithValues } from "./filter.ts";
 import { nameAtLevel, orderedLevels } from "./level.ts";
@@ -29,24 +34,55 @@ export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "co
     const { aggregate, alias } = planned;
     const keys = placesIn(run, item, levels);
     checkAlias(alias, keys.length);
-    for (const { key, prefix, isMissing } of keys) {
+    for (const { key, prefix, isMissing, match } of keys) {
       const name = alias ?? nameOfItem(planned, key, run.source.rules);
       if (isMissing === true) {
         const type = typeOfMissing({ aggregate });
-        columns.push({ name, type, aggregate, item, key, prefix, isMissing });
+        columns.push({ name, type, aggregate, item, key, prefix, isMissing, match });
         picked.push(rows.columns.length + missingTypes.length);
         missingTypes.push(type);
         continue;
       }
       const at = places.of(aggregate, item, key);
       const { type } = rows.columns[at] as RowColumn;
-      columns.push({ name, type, aggregate, item, key, prefix });
+      columns.push({ name, type, aggregate, item, key, prefix, match });
       picked.push(at);
     }
   }
   if (columns.length === missingTypes.length) return noRows();
+  for (const column of filterColumns(run)) {
+    columns.push(column);
+    picked.push(places.of(undefined, WHOLE, column.key));
+  }
   const batches = missingTypes.length === 0 ? rows.batches : withEmptyColumns(rows.batches, missingTypes);
   return { columns, batches: projectBatches(batches, picked, rows.columns.length + missingTypes.length) };
+}
+
+/** Lists the series of `Source.matchFilter`, each under the name that the condition has for it. */
+function* filterColumns({ source, found }: StepContext): Generator<RowColumn> {
+  for (const [name, patterns] of source.matchFilter?.patterns ?? [])
+    for (const [prefix, pattern] of patterns.entries()) {
+      const matchOf = matcherFor(source, prefix, name);
+      for (const series of found[pattern] ?? []) {
+        const { path: key, type } = series;
+        yield { name, key, type, aggregate: undefined, item: FILTER_ITEM, match: matchOf(series) };
+      }
+    }
+}
+
+/** Returns a function for the match of a name's series. Consecutive series of a device share theirs. */
+function matcherFor(
+  { matchedPaths }: Source,
+  prefix: number,
+  name: string,
+): (series: Pick<ResolvedSeries, "path" | "device">) => Match | undefined {
+  const from = isFullPath(name) ? undefined : matchedPaths?.[prefix];
+  const matchOf = from === undefined ? undefined : matcherOf(from, prefix, name);
+  let last: { readonly device: string; readonly match: Match | undefined } | undefined;
+  return ({ path, device }) => {
+    if (last?.device !== device) last = { device, match: matchOf?.(path) };
+    return last.match;
+  };
 }
 
 async function* withEmptyColumns(
@@ -77,6 +113,7 @@ interface Place {
   /** The index of the FROM path. Always 0 with GROUP BY LEVEL, which combines the paths. */
   readonly prefix: number;
   readonly isMissing?: true;
+  readonly match: Match | undefined;
 }
 
 /** Lists the columns of an item. With GROUP BY LEVEL, each level name appears once. */
@@ -86,21 +123,33 @@ function placesIn(
   levels: readonly number[] | undefined,
 ): readonly Place[] {
   const places: Place[] = [];
-  const names = new Set<string>();
-  const { patterns = [] } = source.items[item] ?? {};
+  const levelMatches = new Map<string, Match | undefined>();
+  const { patterns = [], text = "" } = source.items[item] ?? {};
   const hasSeries = patterns.some((pattern) => (found[pattern]?.length ?? 0) > 0);
   for (const [prefix, pattern] of patterns.entries()) {
+    const matchOf = matcherFor(source, prefix, text);
     if (source.keepsMissing === true && found[pattern]?.length === 0) {
       const { path } = new PathPattern(source.patterns[pattern] as string);
       const hasOwnColumn = levels === undefined && isExact(path);
-      if (hasOwnColumn || (!hasSeries && prefix === 0)) places.push({ key: path, prefix, isMissing: true });
+      const match = hasOwnColumn ? matchOf({ path, device: "" }) : undefined;
+      if (hasOwnColumn || (!hasSeries && prefix === 0)) places.push({ key: path, prefix, isMissing: true, match });
     }
     for (const series of found[pattern] ?? []) {
-      if (levels === undefined) places.push({ key: series.path, prefix });
-      else names.add(nameAtLevel(source, item, seriesKey(series, levels)));
+      if (levels === undefined) {
+        places.push({ key: series.path, prefix, match: matchOf(series) });
+        continue;
+      }
+      const name = nameAtLevel(source, item, seriesKey(series, levels));
+      if (levelMatches.has(name)) continue;
+      levelMatches.set(
+        name,
+        levelMatch(matchOf(series), (path) => levelOfDevice(path, levels)),
+      );
     }
   }
-  return names.size === 0 ? places : orderedLevels(names, source.rules).map((key) => ({ key, prefix: 0 }));
+  if (levelMatches.size === 0) return places;
+  const names = orderedLevels(new Set(levelMatches.keys()), source.rules);
+  return names.map((key) => ({ key, prefix: 0, match: levelMatches.get(key) }));
 }
 
 /** Returns the result of a query that matched no series. */

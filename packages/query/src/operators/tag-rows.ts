@@ -14,16 +14,12 @@ import type { DialectRules, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import { type PlannedItem, type RowColumn, type Rows, type TagsStep, WHOLE } from "../model.ts";
-import { plainNote } from "../note.ts";
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
 import { recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
-
-const JOINT_FILTER =
-  "the condition on values must hold for all its devices at the same time: to filter each device by its own rows, put the devices in FROM and name only measurements";
 
 /** A group of series with the same tag values. */
 interface TagGroup {
@@ -72,7 +68,6 @@ export class TagColumns {
  */
 export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
-  if (source.compared.length > 0 && source.rules.hasNotes) run.notes.push(plainNote(JOINT_FILTER));
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
   const columns = new TagColumns(step);
   const groups = new Map<string, TagGroup>();

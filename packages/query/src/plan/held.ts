@@ -22,7 +22,7 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
-import type { QueryOptions } from "../api.ts";
+import type { DialectRules, QueryOptions } from "../api.ts";
 import { type BoundSelect, columnLevelsOf, overRange, readsResults, seriesInputOf } from "../bound-select.ts";
 import {
   followsFirstSeries,
@@ -42,8 +42,9 @@ import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { withCompanions } from "./companions.ts";
 import { changesContinuously, timelineRules } from "./cuts.ts";
+import { filtersOnReplicas } from "./devices.ts";
 import { checkRowByRow, rangeOf } from "./range.ts";
-import { semantic } from "./select.ts";
+import { semantic, unreportedNamesOf } from "./select.ts";
 
 export function usesHeldValues(select: BoundSelect): boolean {
   return expressionsOf(select).some(hasHeldValues) || hasEpisodes(select) || groupsByStoredSeries(select);
@@ -87,13 +88,15 @@ export class HeldPlanner {
   readonly #now: bigint;
   /** Undefined without intervals, because a row at a point does not depend on where the statement ends. */
   readonly #lastPoint: bigint | undefined;
+  readonly #unreportedNames: Source["unreportedNames"];
 
   /** Returns undefined if the statement has no held values. */
   static of(select: BoundSelect, options: QueryOptions): HeldPlanner | undefined {
     return usesHeldValues(select) ? new HeldPlanner(select, options) : undefined;
   }
 
-  private constructor(select: BoundSelect, { now, precision, computesHere }: QueryOptions) {
+  private constructor(select: BoundSelect, options: QueryOptions) {
+    const { now, precision, computesHere, rules } = options;
     const calls = expressionsOf(select).map(withHeldSeries).flatMap(callsIn);
     const aggregates = calls.filter((call) => isAggregate(call.function) && !isGroupKey(call));
     const keys = calls.filter(isGroupKey);
@@ -125,11 +128,12 @@ export class HeldPlanner {
       !readsResults(select) &&
       this.#references.length === 0 &&
       keys.length === 0 &&
-      suitsReplicas(select, aggregates, where) &&
+      suitsReplicas(select, aggregates, where, rules) &&
       !needsTwoEnds(select, held);
     this.#now = now;
     this.#lastPoint = hasIntervals ? select.parameters.lastPoint : undefined;
     this.rules = this.#withEnd(timelineRules(tested, hasIntervals, now), held);
+    this.#unreportedNames = isOneDevice(select) ? undefined : unreportedNamesOf(select, options);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
     const isPivot = select.shape === "pivot" && !readsResults(select);
@@ -178,7 +182,8 @@ export class HeldPlanner {
       if (expression.kind === "call" && isHeldAggregate(expression))
         inputs.set(item, withFixedTimes(withMeasurements(expression.inputs[0] as Expression), this.#now));
     const held = { ...this.rules, where: this.where, inputs };
-    if (!isOneDevice(this.select) || filtersDevices(this.select)) return { ...source, held };
+    if (!isOneDevice(this.select) || filtersDevices(this.select))
+      return { ...source, held, unreportedNames: this.#unreportedNames };
     // The series of the filter are resolved like those of a predicate, so that a misspelled name is an error.
     const [device] = seriesInputOf(this.select).from;
     const paths = Array.from(new Set(seriesIn(this.where).map(({ text }) => `${device}.${text}`)));
@@ -350,22 +355,27 @@ function conjunctsOf(condition: Expression): readonly Expression[] {
     : [condition];
 }
 
-function suitsReplicas(select: BoundSelect, aggregates: readonly Call[], where: Expression | undefined): boolean {
-  const { groupByRows, items, shape } = select;
+function suitsReplicas(
+  select: BoundSelect,
+  aggregates: readonly Call[],
+  where: Expression | undefined,
+  rules: DialectRules | undefined,
+): boolean {
+  const { groupByRows, shape } = select;
   if (aggregates.length === 0 || groupByRows !== undefined || select.input.of === "fields") return false;
   const hasLevels = columnLevelsOf(select) !== undefined;
   const filtered = seriesIn(where);
   if (filtered.some(({ holding }) => holding?.kind === "defect")) return false;
   if (filtered.length > 0) {
-    const selected = items.flatMap(({ expression }) => seriesIn(expression));
+    const selected = expressionsOf({ ...select, where: undefined }).flatMap(seriesIn);
     if (
       !filtered.every(isSingleName) ||
       [...filtered, ...selected].some(({ text }) => splitLastNode(text).parent !== "")
     )
       return false;
-    // Otherwise the condition must be true for all devices at the same time, including those that `*` finds below one.
+    // Otherwise a device may be filtered by the series of another, such as one that `*` finds below FROM.
     const isAlone = isOneDevice(select) && !hasLevels && selected.every(isSingleName);
-    if (!isAlone && !filtersDevices(select)) return false;
+    if (!isAlone && !filtersDevices(select) && !filtersOnReplicas(select, rules)) return false;
   }
   const combinesSeries = hasLevels || shape === "sets";
   return aggregates.every((call) => {

@@ -1,6 +1,7 @@
 import { assert } from "@ringtide/common";
 import {
   type AggregateName,
+  type Call,
   type Expression,
   entryOf,
   isAggregate,
@@ -13,6 +14,7 @@ import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep, GroupKey } from "../model.ts";
+import { isFullPath } from "../series.ts";
 import type { HeldPlanner } from "./held.ts";
 
 /** The stages that turn the columns that are read into the result columns of a SELECT. */
@@ -40,6 +42,10 @@ export interface StageOptions {
   readonly isReadable: (name: AggregateName) => boolean;
   /** The WHERE condition, if the replicas do not evaluate it. */
   readonly where: Expression | undefined;
+  /** True if the source has a `matchFilter`. */
+  readonly filtersMatches?: boolean;
+  /** True if WHERE tests each device, and aggregates have a column for each. */
+  readonly testsDevices?: boolean;
   readonly having: Expression | undefined;
   /** The expression that determines the boundaries of data-driven windows. */
   readonly decider: Expression | undefined;
@@ -75,14 +81,20 @@ export class PlannedItems {
    *   the coordinator aggregates their rows.
    */
   stages(options: StageOptions): Stages {
-    const { held, having, decider } = options;
-    if (held === undefined) return stagesOf(this.#items, options);
-    const items = this.#items.map((item) => ({ ...item, expression: held.rewrite(item.expression) }));
+    const { held, having, decider, testsDevices } = options;
+    const items = this.#items.map((item) => ({
+      ...item,
+      expression: held?.rewrite(item.expression) ?? item.expression,
+    }));
+    const condition = having && (held?.rewrite(having) ?? having);
+    const leaders =
+      condition && testsDevices ? [condition, ...items.map(({ expression }) => expression)].flatMap(leadersIn) : [];
+    const own = { ...options, having: condition && withLeader(condition, leaders[0]) };
+    if (held === undefined) return stagesOf(items, own);
     return stagesOf(items, {
-      ...options,
+      ...own,
       isReadable: () => held.isOnReplicas,
       where: held.isOnReplicas ? undefined : held.where,
-      having: having && held.rewrite(having),
       decider: decider && held.rewrite(decider),
     });
   }
@@ -90,17 +102,22 @@ export class PlannedItems {
 
 function stagesOf(
   all: readonly Item[],
-  { now, calledAs, isReadable, where, having, decider, held }: StageOptions,
+  { now, calledAs, isReadable, where, filtersMatches = false, having, decider, held }: StageOptions,
 ): Stages {
   const isRead = (expression: Expression) => isReadAsItIs(expression, isReadable);
-  const computes = where !== undefined || having !== undefined || held?.isOnReplicas === false;
+  const computes = where !== undefined || having !== undefined || filtersMatches || held?.isOnReplicas === false;
   if (!computes && all.every(({ expression, isHidden }) => !isHidden && isRead(expression))) return { read: all };
   const operands = new Distinct();
   const items = all.map((item) => computedItem(item, operands, now));
   const ofAggregates = operands.all.some(({ kind }) => kind === "call");
-  const compute = filtered({ kind: "compute", items, needsValue: !ofAggregates }, having, operands, now);
+  const ofPoints = !ofAggregates;
+  const compute = filtered({ kind: "compute", items, needsValue: ofPoints, ofPoints }, having, operands, now);
+  const withWhere = (step: ComputeStep, read: Distinct): ComputeStep =>
+    where === undefined && !filtersMatches
+      ? step
+      : { ...filtered(step, where, read, now), isWhere: true, needsSelectedValue: true };
   if (operands.all.every(isRead) && (where === undefined || !ofAggregates)) {
-    const filtering = whereTrue(compute, where, operands, now);
+    const filtering = withWhere(compute, operands);
     return { read: unnamed(operands), compute: filtering };
   }
   const inputs = new Distinct();
@@ -109,17 +126,18 @@ function stagesOf(
   // The intervals tell where an episode ends, and tell groups of values that some rows have no point.
   if (held?.rules.hasIntervals === true && inputs.all.some(isGroupKey)) inputs.numberOf(INTERVAL_LENGTH);
   const series = new Distinct();
-  const ofInputs = inputs.all.map((input, at): ComputedItem => {
+  const ofInputs = inputs.all.map((input: Following, at): ComputedItem => {
     if (input === INTERVAL_LENGTH) return { ...hidden(input), operands: [LENGTH_ITEM] };
     if (isGroupKey(input)) return computedItem(hidden(input.inputs[0] as Expression), series, now);
     const isCondition = aggregates.some(({ name, inputs: [first] }) => name.endsWith("_if") && first === at);
     return {
       ...computedItem(hidden(input), series, now),
+      followsItem: input.leader && inputs.numberOf(input.leader),
       typeIfMissing: isCondition ? "BOOLEAN" : "DOUBLE",
       ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: !readsIntervals(input) }),
     };
   });
-  const rows = whereTrue({ kind: "compute", items: ofInputs, needsValue: false }, where, series, now);
+  const rows = withWhere({ kind: "compute", items: ofInputs, needsValue: false, ofPoints: true }, series);
   return {
     read: unnamed(series),
     ofRows: { compute: rows, aggregates, decider: deciding, keys: keysAmong(inputs) },
@@ -167,12 +185,6 @@ function filtered(step: ComputeStep, where: Expression | undefined, operands: Di
   return { ...step, items: [...items, computedItem(hidden(where), operands, now)], condition: items.length };
 }
 
-/** Adds the WHERE condition to the step. */
-function whereTrue(step: ComputeStep, where: Expression | undefined, operands: Distinct, now: bigint): ComputeStep {
-  const all = filtered(step, where, operands, now);
-  return where === undefined ? all : { ...all, isWhere: true, needsSelectedValue: true };
-}
-
 /** The second input of the aggregates that weight values by time. No series has this name. */
 const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: { offset: 0, length: 0 } } };
 
@@ -194,12 +206,46 @@ function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptio
     name,
     called: calledAs(name, typed),
     role: typed === "__endTime" ? "end" : undefined,
-    inputs: all.map((one) => inputs.numberOf(one)),
-    isPerDevice: name === "corr" && namesOneDevice(operand.inputs),
+    inputs: all.map((one, at) => {
+      const leader = one === INTERVAL_START || one === INTERVAL_LENGTH ? undefined : leaderOfArgument(operand, at);
+      if (leader === undefined) return inputs.numberOf(one);
+      inputs.numberOf(leader);
+      const following: Following = { ...one, leader };
+      return inputs.numberOf(following);
+    }),
+    isPerDevice: name === "corr" && !("leader" in operand) && namesOneDevice(operand.inputs),
     parameters,
     shownParameters: operand.shownParameters,
     text: name === "count_time" && input?.kind === "series" ? input.path.text : undefined,
   };
+}
+
+/** An aggregate or an argument without relative names, which is computed for each match of the `leader`. */
+type Following = Expression & { readonly leader?: Expression };
+
+function hasRelativeName(expression: Expression | undefined): boolean {
+  return seriesIn(expression).some(({ text }) => !isFullPath(text));
+}
+
+/** Returns the arguments of aggregates that have a relative name. */
+function leadersIn(expression: Expression): readonly Expression[] {
+  const calls = operandsIn(expression).filter((operand) => operand.kind === "call" && !isGroupKey(operand));
+  return calls.flatMap((call) => (call.kind === "call" ? call.inputs : [])).filter(hasRelativeName);
+}
+
+/** In `HAVING avg(x) > avg(root.a.y)`, both aggregates must cover the rows in which the device of `x` passes WHERE. */
+function withLeader(expression: Expression, leader: Expression | undefined): Following {
+  if (leader === undefined || expression.kind !== "call" || isGroupKey(expression)) return expression;
+  if (!isAggregate(expression.function))
+    return { ...expression, inputs: expression.inputs.map((input) => withLeader(input, leader)) };
+  return hasRelativeName(expression) ? expression : { ...expression, leader };
+}
+
+/** Returns what an argument of an aggregate follows. In `max_by(x, time)`, the rows of other devices must not win. */
+function leaderOfArgument(call: Call & Following, at: number): Expression | undefined {
+  const [first, second] = call.inputs;
+  const isSharedRank = call.function.endsWith("_by") && at === 1 && hasRelativeName(first) && !hasRelativeName(second);
+  return isSharedRank ? first : call.leader;
 }
 
 /** True if each argument has series, and all their paths differ only in the measurement. */

@@ -295,7 +295,8 @@ function computeSteps({ compute, hasTime }: PlannedValues, needsValue: boolean |
   if (compute === undefined) return [];
   const calls = compute.items.flatMap(({ expression }) => callsIn(expression));
   const choosesRows = compute.needsValue && calls.some((call) => entryOf(call.function).kind === "choice");
-  return [{ ...compute, hasTime, descending: false, needsValue: needsValue ?? choosesRows, needsSelectedValue: false }];
+  const rules = { needsValue: needsValue ?? choosesRows, ofPoints: needsValue === true, needsSelectedValue: false };
+  return [{ ...compute, ...rules, hasTime, descending: false }];
 }
 
 /** The rows of GROUP BY TAGS are ordered by time and tags, where ORDER BY does not decide. */

@@ -5,7 +5,6 @@ import {
   calledName,
   type Expression,
   isAggregate,
-  nodesOfTarget,
   type SelectItem,
   selectedSeries,
   seriesIn,
@@ -23,10 +22,11 @@ import {
 import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import type { AggregateItem, PathTags, Predicate, Source } from "../model.ts";
+import type { AggregateItem, MatchFilter, PathTags, Predicate, Source } from "../model.ts";
 import { ALL_TIMES, intersectRanges, isEmptyRange } from "../ranges.ts";
-import { filtersEachDevice } from "../series.ts";
+import { filtersEachDevice, isFullPath } from "../series.ts";
 import { clockRange, clockWindows } from "./clock.ts";
+import { filtersEachMatch, filtersOnReplicas, matchesDevices } from "./devices.ts";
 import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
 import { rangeWindowsOf, type WindowOptions } from "./windows.ts";
 
@@ -48,11 +48,7 @@ export function childPath(pattern: PathPattern, nodes: readonly string[]): strin
 
 /** Appends a suffix path to a FROM prefix. A path that starts with `root` is returned unchanged. */
 export function joinPath(prefix: string, suffix: string): string {
-  return isFull(suffix) ? suffix : `${prefix}.${suffix}`;
-}
-
-function isFull(path: string): boolean {
-  return path === "root" || path.startsWith("root.");
+  return isFullPath(suffix) ? suffix : `${prefix}.${suffix}`;
 }
 
 /** Returns patterns for the devices that may have matching series. A trailing wildcard matches any depth. */
@@ -99,7 +95,7 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
     // Without patterns, the item gets a column of nulls, which `addReferences` replaces.
     if (isReference) return { ...functionOf(item, rules), text, alias: item.alias, patterns: [] };
     // ALL AS takes only measurements, and one may be named `root`.
-    const isFromRoot = isFull(text) && rowMarker === undefined;
+    const isFromRoot = isFullPath(text) && rowMarker === undefined;
     return {
       ...functionOf(item, rules),
       text,
@@ -109,16 +105,14 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
         .map((pattern) => patterns.indexOf(pattern)),
     };
   });
-  const expand = (series: string) => [...new Set(prefixes.flatMap((prefix) => patternsOf(joinPath(prefix, series))))];
-  const pathTags = pathTagsOf(select);
-  const isPerDevice = filtersEachDevice({ byDevice, pathTags });
-  const { range, rest } = conditionOf(select, options.now, isPerDevice ? (series) => [series] : expand);
-  const compared = isPerDevice || rest === undefined ? [] : leafSeries(rest);
-  const named = [...new Set(compared.flat())];
+  const expand = (series: string) =>
+    isFullPath(series) ? patternsOf(series) : prefixes.flatMap((prefix) => patternsOf(`${prefix}.${series}`));
+  const pathTags = pathTagsOf(select, rules);
   const selected = patterns.all;
-  // With a condition on tags, the same pattern may match more series in the filter than in SELECT.
-  const isSelected = new Set(select.parameters.tagCondition === undefined ? selected : []);
-  const filterPatterns = named.filter((path) => !isSelected.has(path));
+  const { range, predicate, compared, filterPatterns, matchFilter } = filterOf(select, options, {
+    selected,
+    expand: filtersEachDevice({ byDevice, pathTags }) ? undefined : expand,
+  });
   return {
     rules,
     items,
@@ -126,11 +120,14 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
     filterPatterns,
     ...timesOf(select, range, options),
     // In this case, the compute step applies the filter.
-    predicate: filtersDevicesOnCoordinator(select, isOnCoordinator) ? undefined : rest,
+    predicate: filtersDevicesOnCoordinator(select, isOnCoordinator) ? undefined : predicate,
+    matchFilter,
+    matchedPaths: matchesDevices(select, rules) ? from : undefined,
+    unreportedNames: pathTags?.filtersDevices === true ? unreportedNamesOf(select, options) : undefined,
     runsOnCoordinator: isOnCoordinator,
     compared,
     groups: groupsOf(cluster, [...selected, ...filterPatterns]),
-    filterGroup: oneGroup(cluster, named),
+    filterGroup: oneGroup(cluster, [...new Set(compared.flat())]),
     byDevice,
     ordersByFrom: byDevice && rules.ordersByFrom && from.length > 1,
     levels: columnLevelsOf(select),
@@ -138,6 +135,45 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
     ...((select.keepsMissing || rowMarker !== undefined) && { keepsMissing: true }),
     pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(select.where).flatMap(patternsOf) },
   };
+}
+
+interface FilterPaths {
+  readonly selected: readonly string[];
+  /** Returns the patterns of a name. Undefined if each device is filtered by its own measurements. */
+  readonly expand: ((series: string) => readonly string[]) | undefined;
+}
+
+function filterOf(
+  select: BoundSelect,
+  { now, rules }: QueryOptions,
+  { selected, expand }: FilterPaths,
+): Pick<Source, "range" | "predicate" | "compared" | "filterPatterns" | "matchFilter"> {
+  const isPerMatch = filtersEachMatch(select, rules);
+  const keepsNames = expand === undefined || isPerMatch;
+  const { range, rest } = conditionOf(select, now, (series) => (keepsNames ? [series] : [...new Set(expand(series))]));
+  if (expand === undefined || rest === undefined) return { range, predicate: rest, compared: [], filterPatterns: [] };
+  const names = isPerMatch ? [...new Set(leafSeries(rest).flat())] : [];
+  const compared = isPerMatch ? names.map(expand) : leafSeries(rest);
+  // With a condition on tags, the same pattern may match more series in the filter than in SELECT.
+  const isSelected = new Set(select.parameters.tagCondition === undefined ? selected : []);
+  const filterPatterns = [...new Set(compared.flat())].filter((path) => !isSelected.has(path));
+  if (!isPerMatch) return { range, predicate: rest, compared, filterPatterns };
+  const places = new Map([...selected, ...filterPatterns].map((text, at) => [text, at]));
+  const patterns: MatchFilter["patterns"] = new Map(
+    names.map((name, at) => [name, (compared[at] ?? []).map((text) => places.get(text) ?? -1)]),
+  );
+  return { range, predicate: undefined, compared, filterPatterns, matchFilter: { predicate: rest, patterns } };
+}
+
+/** The most names of a condition that are looked up, with a request for each. */
+const MAX_LOOKED_UP_NAMES = 8;
+
+/** For a query whose replicas test each device. GROUP BY TAGS takes a name that no device has as null, like ALIGN BY. */
+export function unreportedNamesOf(select: BoundSelect, options: QueryOptions): Source["unreportedNames"] {
+  if (select.shape !== "columns") return undefined;
+  const names = new Set(seriesIn(select.where).map(({ text }) => text));
+  for (const { expression } of select.items) names.delete(seriesIn(expression)[0]?.text ?? "");
+  return [...names].slice(0, MAX_LOOKED_UP_NAMES).map((name) => patternsOfPath(name, select, options));
 }
 
 /** Finds the patterns of the items and their groups, as for ALIGN BY DEVICE without other clauses. */
@@ -165,7 +201,7 @@ function timesOf(
 }
 
 function fullPathsIn(condition: Expression | undefined): string[] {
-  return [...new Set(seriesIn(condition).map(({ text }) => text))].filter(isFull);
+  return [...new Set(seriesIn(condition).map(({ text }) => text))].filter(isFullPath);
 }
 
 /** Returns the range of WHERE and the predicate within it. */
@@ -284,22 +320,14 @@ export function choiceOf(select: BoundSelect): PathTags {
 }
 
 /** Returns undefined if a SELECT does not need the tags in paths. */
-export function pathTagsOf(select: BoundSelect): PathTags | undefined {
-  const { items, where, input, parameters } = select;
+export function pathTagsOf(select: BoundSelect, rules: DialectRules | undefined): PathTags | undefined {
+  const { input, parameters } = select;
   if (input.of !== "series") return undefined;
   const { wildcardTypes, skipped, rowMarker } = input;
   if (rowMarker !== undefined) return { ...choiceOf(select), rowMarker };
-  const isGrouped = select.shape === "pivot";
-  if (!isGrouped && (parameters.tagCondition ?? wildcardTypes ?? skipped) === undefined) return undefined;
-  // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
-  const namesMeasurements = () =>
-    seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
-    items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
-  return { ...choiceOf(select), filtersDevices: isGrouped && namesMeasurements() };
-}
-
-function isOneNode(path: string): boolean {
-  return path !== "root" && nodesOfTarget(path).length === 1;
+  const filtersDevices = filtersOnReplicas(select, rules);
+  const needsTags = select.shape === "pivot" || (parameters.tagCondition ?? wildcardTypes ?? skipped) !== undefined;
+  return needsTags || filtersDevices ? { ...choiceOf(select), filtersDevices } : undefined;
 }
 
 /**

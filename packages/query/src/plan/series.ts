@@ -29,11 +29,11 @@ import { type OfRows, type PlannedValues, planValues } from "./values.ts";
  * - `here`: on the replicas, if there is no value filter, one group has all series, or devices are filtered separately.
  * - `mark`: in the one group that has all series of the filter. It marks the passing timestamps, and can mark only
  *   those at which it has a point.
- * - `later`: on the coordinator, over the aligned rows.
+ * - `later`: on the coordinator, over the aligned rows. A `matchFilter` is part of the step `compute`.
  */
 function filterPlace(source: Source): "here" | "mark" | "later" {
   const { filterGroup, compared, groups, runsOnCoordinator, predicate } = source;
-  if (runsOnCoordinator && !filtersEachDevice(source)) return "later";
+  if (source.matchFilter !== undefined || (runsOnCoordinator && !filtersEachDevice(source))) return "later";
   if (compared.length === 0 || groups.length === 1) return "here";
   return filterGroup === undefined || (predicate !== undefined && !needsSeries(predicate)) ? "later" : "mark";
 }
@@ -248,6 +248,7 @@ function rawRows(
     place === "here" ? [...replicaFilter(source), ...limited(pushedLimit.offset, pushedLimit.limit)] : [];
   const rows = { source, merge: mergeOf(source), descending };
   if (place === "here") return { ...rows, replicaSteps, steps: [] };
+  if (source.matchFilter !== undefined) return { ...rows, replicaSteps, steps: [] };
   return { ...rows, replicaSteps: place === "mark" ? [{ kind: "mark" }] : [], steps: [{ kind: "filter" }] };
 }
 

@@ -5,8 +5,9 @@
  */
 
 import { hasWildcard } from "@ringtide/common";
+import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
 import type { QueryOptions } from "../api.ts";
-import { propagatesNull } from "../expressions/nulls.ts";
+import { propagatesNull, TAKES_NULL } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import type {
@@ -21,6 +22,7 @@ import type {
 } from "../model.ts";
 import { windowsOrRange } from "../operators/window-grid.ts";
 import { COLUMN_BYTES } from "../series.ts";
+import { isMeasurementName } from "./devices.ts";
 
 /** Up to this many columns cost no more than the additional requests of streaming. */
 const FEW_COLUMNS = 256;
@@ -46,12 +48,23 @@ export function deviceStreaming(
   lastStep: AggregateStep | AggregateLevelsStep,
 ): Streaming | undefined {
   if (!("levels" in lastStep) || source.tagKeys !== undefined || !mayStream(source)) return undefined;
-  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
   const isPerSeries = compute.items.every(
-    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
+    ({ operands, expression }) =>
+      (operands.length === 1 || combinesMeasurements(expression, source)) &&
+      propagatesNull(expression) &&
+      !looksAround(expression),
   );
   const mixesSeries = lastStep.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
   return isPerSeries && mixesSeries ? { of: "devices", compute, lastStep } : undefined;
+}
+
+/** True if an expression reads measurements of one device, and is null for a device that lacks one of them. */
+function combinesMeasurements(expression: Expression, { matchedPaths }: Source): boolean {
+  return (
+    matchedPaths !== undefined &&
+    seriesIn(expression).every(({ text }) => isMeasurementName(text)) &&
+    callsIn(expression).every((call) => !TAKES_NULL.includes(call.function))
+  );
 }
 
 /** Returns the number of columns above which a plan streams. `samples` has a series of each measurement and type. */

@@ -5,6 +5,7 @@ import { OWN_RULES, type QueryOptions } from "../api.ts";
 import { type BoundSelect, columnLevelsOf } from "../bound-select.ts";
 import type { AggregateLevelsStep, AggregateStep, ComputeStep, HoldStep, Source } from "../model.ts";
 import { type RowClauses, rowClauses } from "./clauses.ts";
+import { filtersEachMatch, oneDeviceRuleOf, testsEachDevice } from "./devices.ts";
 import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow, fullConditionOf } from "./range.ts";
@@ -35,7 +36,7 @@ export function planValues(written: BoundSelect, context: PlanContext): PlannedV
   const select = held?.select ?? written;
   const items = new PlannedItems(select.items);
   const clauses = rowClauses(select, items);
-  const { read, ofRows, compute } = stagesOf(items, select, held, context.options);
+  const { read, ofRows, compute } = stagesOf(items, written, held, context.options);
   const ofPoints = sourceOf({ ...select, items: read }, context);
   const found = held?.completeSource(ofPoints, read) ?? ofPoints;
   // With `ofRows`, individual series are read, and the coordinator groups their aggregates by level.
@@ -47,7 +48,10 @@ export function planValues(written: BoundSelect, context: PlanContext): PlannedV
     clauses,
     source,
     holdSteps: held?.holdSteps(read, found) ?? [],
-    ofRows: ofRows && { compute: ofRows.compute, aggregate: aggregateStep(ofRows, select, source) },
+    ofRows: ofRows && {
+      compute: ofRows.compute,
+      aggregate: { ...aggregateStep(ofRows, select, source), oneDevice: oneDeviceRuleOf(written, source.rules) },
+    },
     compute,
     isAggregated,
     hasTime: !isAggregated || source.windows !== undefined || select.groupByRows !== undefined,
@@ -56,20 +60,24 @@ export function planValues(written: BoundSelect, context: PlanContext): PlannedV
 
 function stagesOf(
   items: PlannedItems,
-  select: BoundSelect,
+  written: BoundSelect,
   held: HeldPlanner | undefined,
   options: QueryOptions,
 ): Stages {
+  const select = held?.select ?? written;
   const { groupByRows, having } = select;
   const { rules = OWN_RULES, now } = options;
   const readsRows = readsByDevice(select) && runsOnCoordinator(select, options);
   const where = filtersDevicesOnCoordinator(select, readsRows) ? fullConditionOf(select) : undefined;
   if (where !== undefined) checkRowByRow(where);
+  const filtersMatches = filtersEachMatch(select, rules);
   return items.stages({
     now,
     calledAs: (name, typed) => (rules.namesAsTyped ? typed : calledName(name, typed)),
-    isReadable: () => !readsRows && groupByRows === undefined,
+    isReadable: () => !readsRows && !filtersMatches && groupByRows === undefined,
     where,
+    filtersMatches,
+    testsDevices: columnLevelsOf(select) === undefined && testsEachDevice(written, rules),
     having,
     decider: groupByRows?.decider,
     held,

@@ -7,6 +7,7 @@ import { seriesTypeFrom } from "../columns.ts";
 import type { FillRule } from "../fill-rule.ts";
 import type { Fragment, Operation, PathTags, ReplicaStep, RowsPlan, SetsOperation } from "../model.ts";
 import type { Resumed } from "../resumed.ts";
+import { filtersOnCoordinator } from "../series.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { readHeld, readMeters, writeHeld, writeMeters } from "./held.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
@@ -24,11 +25,13 @@ export function operationFor(
   if (marks && group !== source.filterGroup)
     return { filterPatterns: [], predicate: undefined, operation: operationOf(undefined, "here") };
   const filters = marks || replicaSteps.some(({ kind }) => kind === "filter");
-  const filtersOnCoordinator = steps.some(({ kind }) => kind === "filter");
   return {
     filterPatterns: source.filterPatterns,
     predicate: filters ? source.predicate : undefined,
-    operation: operationOf(replicaSteps.at(-1), marks ? "mark" : filtersOnCoordinator ? "later" : "here"),
+    operation: operationOf(
+      replicaSteps.at(-1),
+      marks ? "mark" : filtersOnCoordinator({ source, steps }) ? "later" : "here",
+    ),
   };
 }
 

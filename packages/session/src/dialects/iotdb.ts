@@ -34,6 +34,7 @@ export const IOTDB_WRITES: WriteStyle = {
 
 export const IOTDB_RULES: DialectRules = {
   ...OWN_RULES,
+  joinsDevices: true,
   requiresSeries: false,
   hasNotes: false,
   ignoresNeedlessQuotes: false,

@@ -97,7 +97,7 @@ beforeAll(async () => {
     return {
       names: result.columns.map(({ name }) => name),
       rows,
-      hasWarning: result.notes.some((note) => /devices|combination of levels/.test(note)),
+      hasWarning: result.notes.some((note) => /devices/.test(note)),
     };
   };
   for (const [number, combination] of COMBINATIONS.entries())

@@ -100,9 +100,7 @@ export function combinesDevices(combination: Combination): boolean {
     partitioning: { keys, alignBy, inner },
     division,
   } = combination;
-  const hasPlainSets =
-    keys.join() === "line" && division.by !== "episode" && (alignBy ?? inner ?? division.by) !== undefined;
-  return hasPlainSets || hasLevelColumns(combination);
+  return keys.join() === "line" && division.by !== "episode" && (alignBy ?? inner ?? division.by) !== undefined;
 }
 
 export function sqlOf(combination: Combination, target: string): string {

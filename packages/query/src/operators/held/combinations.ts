@@ -1,13 +1,14 @@
 /*
- * An expression normally has a column for each combination of its operands' series. The argument of an aggregate over
- * held values combines only series of the same device instead, so that the results of a level can be added up.
+ * `coalesce` and the argument of an aggregate over held values combine the series of each device, even if it lacks some of
+ * them, and even if they are full paths.
  */
 
 import { hasWildcard } from "@ringtide/common";
 import type { PathText } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import { combinationsOf } from "../../expressions/combinations.ts";
+import { agreeingCombinations } from "../../expressions/combinations.ts";
 import { splitLastNode } from "../../expressions/held.ts";
+import { jointMatch } from "../../expressions/matches.ts";
 import type { RowColumn } from "../../model.ts";
 
 export type ReadColumn = RowColumn & { readonly at: number };
@@ -25,9 +26,12 @@ export function* combinationsByDevice(
 ): Generator<readonly ReadColumn[]> {
   const groups = Map.groupBy(paths.keys(), (at) => deviceOf(paths[at] as PathText, paths[at]?.text ?? ""));
   const choices = Array.from(groups.values(), (operands) =>
-    Array.from(choicesOf(siblingsOf(operands, paths, lists), paths)),
+    Array.from(choicesOf(siblingsOf(operands, paths, lists), paths), (columns) => {
+      return { columns, match: jointMatch(Object.values(columns)) };
+    }),
   );
-  for (const chosen of combinationsOf(choices)) yield Object.assign([], ...chosen) as ReadColumn[];
+  for (const chosen of agreeingCombinations(choices))
+    yield Object.assign([], ...chosen.map(({ columns }) => columns)) as ReadColumn[];
 }
 
 /** Omits the devices that lack the first series, as replicas do. One that the statement names keeps a column of nulls. */

@@ -3,8 +3,9 @@
 import { type Column, type ColumnBatch, columnAt, DataType, type SeriesType } from "@ringtide/tsfile";
 import type { QueryPacer } from "../../budget.ts";
 import { splitLastNode } from "../../expressions/held.ts";
+import { hasSeveralMatches } from "../../expressions/matches.ts";
 import { doublesOf } from "../../functions/numbers.ts";
-import { isMeter, LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
+import { isMeter, LENGTH_ITEM, POINT_ITEM, POINTS_OF_HELD_ITEM } from "../../held-model.ts";
 import type { HoldStep, RowColumn, Rows } from "../../model.ts";
 import { mapKeepingEmpty, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
 import { valuesOfSet } from "../../set-batch.ts";
@@ -16,8 +17,8 @@ import { type HeldBatch, HeldRows, heldType } from "./held-rows.ts";
 import { INSERTED } from "./timeline.ts";
 
 /**
- * Keeps the positions of the columns, and appends those of LENGTH_ITEM and POINT_ITEM. `readLater` is undefined unless the
- * columns are stored series.
+ * Keeps the positions of the columns, and appends those of POINTS_OF_HELD_ITEM, LENGTH_ITEM and POINT_ITEM. `readLater` is
+ * undefined unless the columns are stored series.
  */
 export function holdValues(
   rows: Rows,
@@ -30,10 +31,16 @@ export function holdValues(
     holding: isMissing === true ? undefined : holdings[item],
   }));
   const types = rows.columns.map(({ type }) => type);
-  const columns = rows.columns.map((column, at) => ({
-    ...column,
-    type: heldType(column.key, column.type, outputs[at]?.holding),
-  }));
+  const columns = rows.columns.map(
+    (column, at): RowColumn => ({ ...column, type: heldType(column.key, column.type, outputs[at]?.holding) }),
+  );
+  // The points tell which rows belong to which device.
+  for (const [input, column] of hasSeveralMatches(rows.columns) ? rows.columns.entries() : []) {
+    if (outputs[input]?.holding === undefined) continue;
+    columns[input] = { ...(columns[input] as RowColumn), pointsAt: columns.length };
+    columns.push(addedColumn(POINTS_OF_HELD_ITEM, column.type));
+    outputs.push({ input, holding: undefined });
+  }
   const seriesOf = (input: number, partitionOf: (slot: number) => string): ReportedSeries => ({
     findings,
     mayExpire: readLater !== undefined,
