@@ -55,7 +55,7 @@ export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task
 export type { ScanThreads } from "./replica/resolve.ts";
 export { runFragment } from "./replica/run.ts";
 export { executeQuery } from "./select.ts";
-export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
+export { firstKeysOf, type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
 export {
   type FieldSeries,
   fieldsIn,

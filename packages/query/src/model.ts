@@ -549,7 +549,14 @@ export type Step =
   | HoldStep
   | SecondsStep
   /** Joins the tag sets that agree in their first `keys` values, and may sort the rows of each by time. */
-  | { readonly kind: "regroup"; readonly keys: number; readonly sorts: boolean }
+  | {
+      readonly kind: "regroup";
+      readonly keys: number;
+      readonly sorts: boolean;
+      readonly descending?: boolean;
+      /** If set, only this many first rows of each sorted set are needed. */
+      readonly maxRows?: number | undefined;
+    }
   | ComputeStep
   | ReverseStep
   | AggregateStep

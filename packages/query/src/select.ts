@@ -115,7 +115,8 @@ async function runSelect(
   if (explained !== undefined) return await explain(run, explained, steps, plan, planned);
   const { partitionKey, answer } = plan;
   const hasSets = hasTagSets({ select, plan });
-  const returnsPartitions = hasSets ? takesSets === true : partitionKey === "device" && takesDevices === true;
+  const returnsPartitions =
+    partitionKey === "device" ? takesDevices === true : takesSets === true && partitionKey !== undefined;
   const context = { source: plan.source, findings: run.findings };
   const checked = sharesColumns(plan) ? watchResult(planned, select, context) : planned;
   let rows = addWindowEnds(checked, select, plan.source);

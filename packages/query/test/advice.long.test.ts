@@ -96,8 +96,6 @@ it.each<[string, readonly number[]]>([
   [`SELECT sum(non_negative_difference(restarted)) ${A}`, [7]],
   [`SELECT sum(non_negative_difference(glitched)) ${A}`, [4]],
   [`SELECT sum(non_negative_difference(restarted)), sum(non_negative_difference(valve)) ${A}`, [7, 4]],
-  [`SELECT sum(non_negative_difference(kwh)) ${ALL} ALIGN BY TAGS()`, [333]],
-  [`SELECT sum(non_negative_difference(kwh)) ${EAST} ALIGN BY TAGS()`, [33]],
   [`SELECT avg(pressure) ${A} ${RANGE} GROUP BY time(20ms)`, [1.4, 1, 1, 3, 5]],
   [`SELECT avg(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 3, 5]],
   [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 5, 5]],
@@ -122,6 +120,9 @@ it.each<[string, readonly (number | null)[]]>([
   [`SELECT count_if(parts > 1, 1) ${EAST} WHERE parts < 5 GROUP BY LEVEL = 1`, [1]],
   ["SELECT sum(*.parts) FROM root.plant.east WHERE *.parts > 2", [7, 5]],
   [`SELECT e * 2 FROM (SELECT increase(kwh) AS e ${ALL} ${RUNNING} GROUP BY LEVEL = 1)`, [644]],
+  [`SELECT sum(non_negative_difference(kwh)) ${ALL} ALIGN BY TAGS()`, [333]],
+  [`SELECT sum(non_negative_difference(kwh)) ${EAST} ALIGN BY TAGS()`, [33]],
+  [`SELECT sum(difference(kwh)) ${ALL} ALIGN BY TAGS()`, [333]],
 ])("a statement over several devices gives the truth without a hint: %s", async (sql, truth) => {
   expect(await ask(sql)).toEqual({ numbers: truth, hints: [] });
 });
@@ -154,12 +155,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
     "start the range earlier",
     `SELECT min(amps) ${A} ${RANGE} GROUP BY time(50ms) FILL(previous) ALIGN BY TAGS()`,
     [1, 2],
-  ],
-  [
-    `SELECT sum(difference(kwh)) ${ALL} ALIGN BY TAGS()`,
-    "in an outer query",
-    `SELECT sum(e) FROM (SELECT sum(difference(kwh)) AS e ${ALL} ALIGN BY DEVICE)`,
-    [333],
   ],
 ])("a hint advises in words if no edit is certain to be right: %s", async (sql, advice, followed, truth) => {
   const { hints } = await ask(sql);

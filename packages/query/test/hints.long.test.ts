@@ -130,10 +130,6 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} ${ALL} ALIGN BY TAGS(name)`,
     `SELECT {non_negative_difference(max(kwh))|consumption(kwh)} ${A} GROUP BY ([0, 60), 10ms) ORDER BY TIME DESC`,
   ],
-  "subtracts points of different devices": [
-    `SELECT {sum(non_negative_difference(kwh, 'ignoreDecreases'='true'))|consumption(kwh)} ${ALL} ALIGN BY TAGS(vendor)`,
-    `SELECT {sum(non_negative_difference(kwh))|consumption(kwh)} ${ALL} ${WINDOWS} ALIGN BY TAGS()`,
-  ],
   "root.hall.a.pressure has points at irregular times": [
     `SELECT avg(power), {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS}`,
     `SELECT {avg|time_weighted_avg}(*) ${A} ${WINDOWS}`,

@@ -58,7 +58,7 @@ export {
   withoutLastTags,
 } from "./checks/into-sets.ts";
 export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts";
-export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
+export { isPlainTagQuery } from "./checks/subqueries.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export {
   type AmbiguousNames,

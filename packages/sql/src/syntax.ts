@@ -49,6 +49,8 @@ export interface Syntax {
   readonly hasSubqueries: boolean;
   /** `count_if` counts runs of rows even without a second argument. */
   readonly alwaysCountsRuns: boolean;
+  /** ALIGN BY TAGS without a level or a device as a key reads each set as one series. See `AlignByTags`. */
+  readonly mixesSetDevices: boolean;
   /** DELETE FROM takes conditions on values, and several time ranges. */
   readonly deletesRows: boolean;
   /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
@@ -83,6 +85,7 @@ export const OWN_SYNTAX: Syntax = {
   resolvesQuotedNames: true,
   hasSubqueries: true,
   alwaysCountsRuns: false,
+  mixesSetDevices: false,
   deletesRows: true,
   groupsByValues: true,
   tracesRows: false,

@@ -31,7 +31,7 @@ export function treeOf({ keys, descending }: Order, { byTags, ...parts }: Parts)
     limit: undefined,
     offset: 0,
     ...parts,
-    alignByTags: { keys: keys.map(tagKeyOf), ...turned, ...byTags },
+    alignByTags: { keys: keys.map(tagKeyOf), mixesDevices: true, ...turned, ...byTags },
   };
 }
 

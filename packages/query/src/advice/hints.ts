@@ -10,13 +10,9 @@ import {
   callsIn,
   type Expression,
   expressionsOf,
-  isAggregate,
-  isChoice,
   isGroupKey,
   isTimeName,
-  levelsOf,
   mapSeries,
-  PATH_TAG,
   type PathText,
   type SelectStatement,
   seriesIn,
@@ -42,11 +38,9 @@ import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
-import { isMeasurementName, mayMatchSeveralPaths } from "../plan/devices.ts";
+import { isMeasurementName } from "../plan/devices.ts";
 import { coveredRange, filtersDevices } from "../plan/held.ts";
-import { countsMixedRuns } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
-import { interleavesDevices } from "../plan/sets.ts";
 import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
@@ -73,8 +67,6 @@ interface Suspects {
   readonly filters: readonly PathText[];
   /** The series that an item combines row by row. */
   readonly operands: readonly PathText[];
-  /** A function of consecutive rows in a tag set, which may have several devices. */
-  readonly mixing: Call | undefined;
   readonly hasCounters: boolean;
   readonly means: readonly Call[];
   readonly fillsPrevious: boolean;
@@ -104,15 +96,13 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
     if (rows.foundNothing !== true || run.options.isStored === true) {
       const checked = { run, select, probes: new Probes(run, binder, runWithNotes), plan };
       hints.push(...(await checkStatement(checked)).map(hintNote));
-      const text = plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined;
-      let hint = optionalHint(text);
       if (suspects !== undefined && rows.foundNothing !== true) {
         const inspection = { ...checked, suspects, preview: new Preview(rows), decreases };
         const empty = await findEmptyItems(inspection, new Probes(run, binder, runWithNotes));
-        if (hints.length === 0) hint = await findHint(inspection, empty);
+        const hint = hints.length === 0 ? await findHint(inspection, empty) : undefined;
+        if (hint !== undefined) hints.push(hint);
         batches = inspection.preview.replay();
       }
-      if (hint !== undefined) hints.push(hint);
     }
     decreases?.stop();
     // Hints come last, because some notes are added only if there is no other.
@@ -124,7 +114,6 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
 const NO_SUSPECTS: Suspects = {
   filters: [],
   operands: [],
-  mixing: undefined,
   hasCounters: false,
   means: [],
   fillsPrevious: false,
@@ -137,7 +126,6 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   const tested = measurementsIn(select.where);
   const hasWindows = (groupBy ?? groupByClock) !== undefined;
   const operands = items.flatMap(combinationsIn).flatMap(measurementsIn);
-  const mixing = mixingCallOf(select);
   const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
     ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
   );
@@ -145,35 +133,18 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
     // With such an aggregate, the series of WHERE hold without `locf`.
     const holdsAll = items.flatMap(callsIn).some(isHeldAggregate);
     const heldNames = [...tested, ...operands];
-    return heldNames.length === 0 && mixing === undefined
-      ? undefined
-      : { ...NO_SUSPECTS, filters: holdsAll ? [] : filters, mixing, heldNames };
+    return heldNames.length === 0 ? undefined : { ...NO_SUSPECTS, filters: holdsAll ? [] : filters, heldNames };
   }
   const hasCounters = items.some((item) => counterCallsIn(item).length > 0);
   // With a filter, an empty window does not show that points are missing.
   const means = hasWindows && tested.length === 0 ? expressionsOf(select).flatMap(callsIn).filter(isMean) : [];
   const fillsPrevious = tested.length === 0 && fill.some(({ method }) => method === "previous");
-  if (filters.length + operands.length + means.length === 0 && mixing === undefined && !hasCounters && !fillsPrevious)
-    return undefined;
-  return { filters, operands, mixing, hasCounters, means, fillsPrevious, heldNames: [] };
+  if (filters.length + operands.length + means.length === 0 && !hasCounters && !fillsPrevious) return undefined;
+  return { filters, operands, hasCounters, means, fillsPrevious, heldNames: [] };
 }
 
 function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
   return items.map(({ expression }) => expression).filter((item) => !isTimeName(item) && !isGroupKey(item));
-}
-
-function mixingCallOf(select: SelectStatement): Call | undefined {
-  if (!interleavesDevices(outlineOf(select)) || !mayMatchSeveralPaths(namesOf(select.from))) return undefined;
-  return valueItemsOf(select).flatMap(callsIn).find(readsConsecutivePoints);
-}
-
-/** Held values are computed for each device, and a function of aggregates sees one row for each window. */
-function readsConsecutivePoints(call: Call): boolean {
-  if (call.function === "integral") return !callsIn(call).some((inner) => inner.function === "locf");
-  if (call.function === "count_if") return true;
-  return (
-    isChoice(call.function) && call.function !== "over" && !callsIn(call).some((inner) => isAggregate(inner.function))
-  );
 }
 
 function isMean(call: Call): boolean {
@@ -217,8 +188,8 @@ async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Pro
   if (preview.failure !== undefined) return undefined;
   const text = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
   if (text !== undefined) return { kind: "differentTimes", level: "hint", text };
-  let hint = await hintOnMixedDevices(inspection);
-  if (empty.size === 0) hint ??= await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection));
+  let hint =
+    empty.size === 0 ? await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection)) : undefined;
   if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
@@ -295,43 +266,6 @@ function withHeld(select: SelectStatement, paths: readonly PathText[]): SelectSt
     where: where && hold(where),
     ...(having && { having: hold(having) }),
   };
-}
-
-async function hintOnMixedDevices(inspection: Inspection): Promise<string | undefined> {
-  const call = inspection.suspects.mixing;
-  if (call === undefined || !(await hasSharedSet(inspection, call))) return undefined;
-  if (counterCallsIn(call)[0] !== call) return hintOnOneSeries(call);
-  return `${call.function} subtracts points of different devices that share a tag set. ${await adviceOnCounter(inspection, call)}`;
-}
-
-/** Like `hintOnMixedDevices`, for a statement whose rows come from inner queries. */
-async function hintOnMixedInputs(checked: CheckedSelect): Promise<string | undefined> {
-  const levels = levelsOf(checked.select);
-  if (levels.map(outlineOf).some(countsMixedRuns))
-    return "count_if reads the devices of the subquery as one series. To count the runs of each device, use ALIGN BY DEVICE in both queries";
-  const select = levels.at(-1) as SelectStatement;
-  const call = mixingCallOf(select);
-  return call !== undefined && (await hasSharedSet({ ...checked, select }, call)) ? hintOnOneSeries(call) : undefined;
-}
-
-function hintOnOneSeries(call: Call): string {
-  return `${call.function} reads the devices of a tag set as one series. To compute it for each device, use ALIGN BY DEVICE, and combine the results in an outer query`;
-}
-
-/** True if two devices of one tag set have points for the call. */
-async function hasSharedSet(checked: CheckedSelect, call: Call): Promise<boolean> {
-  const { select, probes } = checked;
-  const items = namesOf(measurementsIn(call)).map((name) => callOf("count", [seriesNamed(name)]));
-  const counts = sampleOf(select, items, timeConditionOf(checked));
-  const alignByTags = { keys: [...(select.alignByTags?.keys ?? []), PATH_TAG] };
-  let previous: string | undefined;
-  const sharesSet = (partition: string): boolean => {
-    const set = JSON.stringify(valuesOfSet(partition).slice(0, -1));
-    if (set === previous) return true;
-    previous = set;
-    return false;
-  };
-  return await probes.some({ ...counts, alignByTags }, ({ partitions }) => partitions.some(sharesSet));
 }
 
 async function hintOnReset(inspection: Inspection): Promise<string | undefined> {

@@ -98,8 +98,7 @@ function inputOf(
 function partitioningOf(statement: SelectStatement): Pick<BoundSelect, "shape" | "partitionBy" | "setRules"> {
   const { alignByTags, pathKeys, groupByTags, alignByDevice, groupByLevels: levels } = statement;
   if (alignByTags !== undefined) {
-    const { keys, subqueries: _, ...rules } = alignByTags;
-    const setRules = pathKeys === undefined ? rules : ({ ...rules, separatesDevices: true } as const);
+    const { keys, subqueries: _, ...setRules } = alignByTags;
     return { shape: "sets", partitionBy: keys.map((key) => partitionOf(key, pathKeys)), setRules };
   }
   const { setRules } = NO_CLAUSES;

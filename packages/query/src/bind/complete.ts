@@ -1,11 +1,10 @@
 /* Completes a bound query with what its plan depends on: its inner queries, the series of SLIMIT, and times of the data. */
 
 import { RingtideError } from "@ringtide/common";
-import { hasLagOfPoints, seriesIn } from "@ringtide/sql";
+import { seriesIn } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { DialectRules } from "../api.ts";
 import type { BoundSelect, SplitPart } from "../bound-select.ts";
-import { aggregatesOf } from "../plan/outer-query.ts";
 import { semantic } from "../plan/select.ts";
 import { earlier, later } from "../ranges.ts";
 import { resolveBuiltInColumns } from "./built-in-columns.ts";
@@ -56,7 +55,6 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
     const inner = await completeSelect(subqueryFor(select, written), context);
     return await times.withRangeOfInput({ ...select, input: { of: "subquery", select: inner } }, inner);
   }
-  if (shape === "sets") checkLagOfSets(select);
   if (shape === "pivot") checkTagGroups(select, run.rules);
   let known = times.hasOpenRate(select) ? await times.withRateRange(select) : select;
   if (shape !== "sets" && (columnLimit !== undefined || columnOffset > 0)) known = await withChosenSeries(known, run);
@@ -65,14 +63,6 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
   const selects: BoundSelect[] = [];
   for (const inner of input.selects) selects.push(await completeSelect(inner, context));
   return { ...known, input: { ...input, selects } };
-}
-
-/** Throws for `lag` of the points of tag sets, whose devices only an outer query keeps apart. */
-function checkLagOfSets(select: BoundSelect): void {
-  if (aggregatesOf(select).length === 0 && hasLagOfPoints(select))
-    throw semantic(
-      "lag of a series would mix the devices of a tag set: use ALIGN BY DEVICE, or SELECT lag(x) FROM (SELECT x FROM … ALIGN BY TAGS(…))",
-    );
 }
 
 /** Throws for a GROUP BY TAGS that the dialect does not have. */

@@ -43,7 +43,6 @@ import { keyNamedBy } from "../plan/keys.ts";
 import { aggregatesOf, callsOf, columnNamed, seriesKeysOf } from "../plan/outer-query.ts";
 import { checkRowByRow, rangeOf } from "../plan/range.ts";
 import { semantic } from "../plan/select.ts";
-import { interleavesDevices } from "../plan/sets.ts";
 import { TimeShift } from "../time-shift.ts";
 import { withDeviceKey } from "./device-keys.ts";
 import { checkShifts, hasShift, shiftedBack } from "./time-shifts.ts";
@@ -100,17 +99,20 @@ function followsGroups(select: BoundSelect): boolean {
   return hasValueGroups(select) && (select.fill.length > 0 || callsOf(select).some(joinsWindows));
 }
 
-/** True if a call must be computed for each device of a tag group or level, and the results added up. */
+/** True if a call must be computed for each device of a tag set, a level or a subquery, and the results added up. */
 function addsDevices(call: Call, select: BoundSelect): boolean {
   const { shape, groupByRows } = select;
   const subquery = subqueryOf(select);
   if (call.function !== "integral" && !isGroupRate(call)) return false;
-  if ((shape !== "pivot" && shape !== "sets") || groupByRows !== undefined) return false;
-  if (keyNamesOf(select).some((key) => isSameName(key, DEVICE_KEY))) return false;
-  if (subquery !== undefined && aggregatesLocfOverTime(call)) return false;
-  if (subquery !== undefined) return seriesKeysOf(subquery)?.some((key) => !keyNamesOf(select).includes(key)) ?? true;
-  // Plain ALIGN BY TAGS draws one line through its devices, and the columns of GROUP BY TAGS are added up anyway.
-  return isGroupRate(call) || (shape === "sets" ? !interleavesDevices(select) : needsTagSets(call));
+  if (groupByRows !== undefined || keyNamesOf(select).some((key) => isSameName(key, DEVICE_KEY))) return false;
+  if (subquery !== undefined) {
+    if (aggregatesLocfOverTime(call)) return false;
+    const keys = seriesKeysOf(subquery) ?? [DEVICE_KEY];
+    return shape === "columns" ? keys.includes(DEVICE_KEY) : keys.some((key) => !keyNamesOf(select).includes(key));
+  }
+  if (shape === "sets") return select.setRules.mixesDevices !== true;
+  // The columns of GROUP BY TAGS are added up anyway.
+  return shape === "pivot" && (isGroupRate(call) || needsTagSets(call));
 }
 
 function isGroupRate(call: Call): boolean {
@@ -255,7 +257,7 @@ function asTagSets(select: BoundSelect): BoundSelect {
     throw semantic(
       `GROUP BY TAGS computes these aggregates for each device, so it takes measurement names, not '${path.text}': put the devices in FROM`,
     );
-  return { ...select, shape: "sets", setRules: { separatesDevices: true } };
+  return { ...select, shape: "sets" };
 }
 
 /**

@@ -24,17 +24,19 @@ import { sortRows } from "./sort.ts";
 import { KeyReader } from "./value-groups.ts";
 
 /** Implements the step `regroup`. */
-export function regroupRows(rows: Rows, { keys, sorts }: Extract<Step, { kind: "regroup" }>, run: StepResources): Rows {
+export function regroupRows(rows: Rows, step: Extract<Step, { kind: "regroup" }>, run: StepResources): Rows {
+  const { keys, sorts, descending = false, maxRows } = step;
   const batches = mapBatches(rows.batches, (batch) => withFewerKeys(partitioned(batch), keys));
-  return { ...rows, batches: sorts ? sortedByTime(batches, false, run) : batches };
+  return { ...rows, batches: sorts ? sortedByTime(batches, descending, run, maxRows) : batches };
 }
 
 export function sortedByTime(
   batches: AsyncGenerator<ColumnBatch>,
   descending: boolean,
   { budget, pacer }: StepResources,
+  maxRows?: number,
 ): AsyncGenerator<PartitionedBatch> {
-  const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], maxRows: undefined, budget, pacer };
+  const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], maxRows, budget, pacer };
   return mapPartitions(batches, (own) => sortRows(own, byTime));
 }
 

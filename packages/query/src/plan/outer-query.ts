@@ -93,8 +93,8 @@ function hasWindows({ timeWindows, groupByRows }: BoundSelect): boolean {
 export function perSeriesPartOf(select: BoundSelect): string | undefined {
   if (select.groupByRows !== undefined) return `GROUP BY ${select.groupByRows.windows.kind.toUpperCase()}`;
   const aggregates = aggregatesOf(select);
-  if (aggregates.some((call) => call.function === "integral")) return "integral";
-  if (countsRunsPerSeries(select)) return "count_if";
+  const ofRuns = aggregates.find((call) => call.function === "integral" || call.function === "count_if");
+  if (ofRuns !== undefined) return ofRuns.function;
   const calls = aggregates.length > 0 ? aggregates.flatMap(callsIn) : callsOf(select);
   const call = calls.find(
     ({ function: name }) => (isChoice(name) && name !== "over") || entryOf(name).reads !== undefined,
@@ -102,22 +102,6 @@ export function perSeriesPartOf(select: BoundSelect): string | undefined {
   if (call !== undefined) return call.function;
   if (usesHeldValues(select)) return "locf";
   return aggregates.length === 0 && select.fill.some(({ method }) => method !== "value") ? "FILL" : undefined;
-}
-
-/** Without value groups or levels, `count_if` follows the rows of a subquery in time order, whatever their devices. */
-function countsRunsPerSeries(select: BoundSelect): boolean {
-  return (
-    (hasValueGroups(select) || select.setRules.separatesDevices === true) &&
-    aggregatesOf(select).some((call) => call.function === "count_if")
-  );
-}
-
-/** True if `count_if` reads the rows of several series of a subquery as one. */
-export function countsMixedRuns(select: BoundSelect): boolean {
-  const subquery = subqueryOf(select);
-  if (subquery === undefined || countsRunsPerSeries(select)) return false;
-  const countsRuns = aggregatesOf(select).some((call) => call.function === "count_if");
-  return countsRuns && missingKeys(seriesKeysOf(subquery) ?? [PATH_TAG], keyNamesOf(select)).length > 0;
 }
 
 /** Returns the columns that tell the series of a result apart, or undefined if it interleaves series without them. */
@@ -323,7 +307,8 @@ function aggregateSteps(
   const others = items.filter(({ parameters }) => !integratesIntervals(parameters));
   if (regroups && others.some(({ name }) => name === "integral"))
     throw semantic("integral needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries");
-  if (regroups && countsRunsPerSeries(select)) return unorderedSteps({ ...step, partitionKeys: keys });
+  if (regroups && items.some(({ name }) => name === "count_if"))
+    return unorderedSteps({ ...step, partitionKeys: keys });
   const sorts = others.some(({ name }) =>
     step.keys === undefined ? !UNORDERED.has(name) && entryOf(name).reads === undefined : needsOrderedRows(name),
   );

@@ -4,10 +4,8 @@ import {
   calledName,
   callsIn,
   type Expression,
-  expressionsOf,
+  entryOf,
   fixTime,
-  hasLagOfPoints,
-  hasValueGroups,
   isAggregate,
   PATH_TAG,
   type SelectItem,
@@ -90,15 +88,6 @@ export function setWindowsOf(select: BoundSelect, options: QueryOptions): SetWin
   return { windows: clockWindows(timeWindows, covered, options).spec, range };
 }
 
-/** True if functions of consecutive rows read a tag set as one series. Plain ALIGN BY TAGS does that, like InfluxDB. */
-export function interleavesDevices(select: BoundSelect): boolean {
-  if (select.shape !== "sets" || select.setRules.separatesDevices === true) return false;
-  const countsRuns = expressionsOf(select)
-    .flatMap(callsIn)
-    .some((call) => call.function === "count_if");
-  return !(countsRuns && hasValueGroups(select)) && !hasLagOfPoints(select);
-}
-
 /** The steps run in the order of `plan`. Each method adds those that the statement needs. */
 class SetPlanner {
   readonly #context: PlanContext;
@@ -170,7 +159,7 @@ class SetPlanner {
     if (ofRows !== undefined) this.#aggregate(ofRows);
     if (this.#held !== undefined) steps.push(...this.#held.secondsSteps(this.#times));
     if (this.#isAggregated) this.#completeWindows();
-    if (compute !== undefined) this.#compute(compute);
+    if (compute !== undefined) this.#compute(compute, !this.#interleavesLast);
     if (pick !== undefined) {
       steps.push({ kind: "pick", pick, windows });
       this.#completeWindows();
@@ -214,13 +203,25 @@ class SetPlanner {
     });
   }
 
-  /** True if each device stays a partition up to the aggregate, because a function relates its consecutive rows. */
+  /** True if a step relates consecutive points, so that each device stays a partition until that step is done. */
   get #separatesDevices(): boolean {
-    const { ofRows } = this.#stages;
-    if (ofRows === undefined || isPartitionedByDevice(this.#select)) return false;
-    const countsRuns = ofRows.aggregates.some(({ name }) => name === "count_if");
-    const relatesRows = countsRuns || ofRows.compute.items.some(({ expression }) => joinsRows(expression));
-    return relatesRows && !interleavesDevices(this.#select);
+    if (this.#rules.mixesDevices === true || this.#hasDeviceKey) return false;
+    const { ofRows, compute } = this.#stages;
+    if (!this.#isAggregated) return this.#fillsFromRows || relatesRows(compute);
+    return relatesRows(ofRows?.compute) || ofRows?.aggregates.some(({ name }) => name === "count_if") === true;
+  }
+
+  /** True if raw rows are computed and filled for each device, and only then joined into their sets. */
+  get #interleavesLast(): boolean {
+    return !this.#isAggregated && this.#separatesDevices;
+  }
+
+  get #hasDeviceKey(): boolean {
+    return isPartitionedByDevice(this.#select) || this.#keys.includes(PATH_TAG);
+  }
+
+  get #fillsFromRows(): boolean {
+    return this.#select.fill.some(({ method }) => method !== "value");
   }
 
   get #hasWindows(): boolean {
@@ -230,7 +231,7 @@ class SetPlanner {
   /** True if a value of the result depends on other rows of it. */
   get #joinsRows(): boolean {
     const computes = this.#stages.compute?.items.some(({ expression }) => joinsRows(expression)) === true;
-    return computes || this.#select.fill.some(({ method }) => method !== "value");
+    return computes || this.#fillsFromRows;
   }
 
   /** The direction in which the result's rows are computed and filled. */
@@ -275,7 +276,7 @@ class SetPlanner {
     if (this.#held === undefined) return;
     const { length } = this.#keys;
     this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
-    if (this.#separatesDevices || isPartitionedByDevice(this.#select)) return;
+    if (this.#separatesDevices || this.#hasDeviceKey) return;
     if (this.#holdsHere && (merge.by !== "results" || merge.keys.length > length))
       this.#steps.push({ kind: "regroup", keys: length, sorts: this.#needsOrderedRows });
   }
@@ -284,7 +285,7 @@ class SetPlanner {
     const { input } = this.#select;
     const { pick, reversesSets = false } = this.#rules;
     const finest = inputs[0]?.plan.partitionKey ?? [...this.#keys, PATH_TAG];
-    const readsDevices = (this.#holdsHere || this.#separatesDevices) && !isPartitionedByDevice(this.#select);
+    const readsDevices = (this.#holdsHere || this.#separatesDevices) && !this.#hasDeviceKey;
     const keys = readsDevices && finest !== "device" ? finest : this.#keys;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined || this.#holdsHere;
@@ -325,7 +326,7 @@ class SetPlanner {
     return narrowedTo(this.#select, coveredRange({ range, windows }));
   }
 
-  #compute(step: ComputeStep, isInterleaved = true): void {
+  #compute(step: ComputeStep, isInterleaved: boolean): void {
     this.#steps.push({
       ...step,
       needsValue: step.needsValue && this.#rules.keepsNullRows !== true,
@@ -360,10 +361,15 @@ class SetPlanner {
     // The first hidden item is the row's time.
     if (this.#rowTime !== undefined) unfilled.push(select.items.length);
     const arrangement: Step[] = [];
-    if (select.descending !== this.#descending) arrangement.push({ kind: "reverse", maxRows: this.#maxRows });
+    const slimit = select.setRules.countsEmptySets === true ? undefined : this.#slimit(undefined);
+    if (this.#interleavesLast) {
+      const { descending } = select;
+      arrangement.push({ kind: "regroup", keys: this.#keys.length, sorts: true, descending, maxRows: this.#maxRows });
+      arrangement.push(...slimitSteps(select, { slimit, sortKeys: [], keyItems: [] }));
+    } else if (select.descending !== this.#descending) arrangement.push({ kind: "reverse", maxRows: this.#maxRows });
     if (sorts) arrangement.push({ kind: "setNotes", select });
     return {
-      slimit: select.setRules.countsEmptySets === true ? undefined : this.#slimit(undefined),
+      slimit: this.#interleavesLast ? undefined : slimit,
       // Values come from the preceding rows, whatever their direction, and never from outside the range.
       fill: { unfilled, descending: false, windowSteps: undefined, definesMissing: true },
       keyItems: [],
@@ -386,6 +392,12 @@ class SetPlanner {
     const slimit = this.#slimit(allSets(ofAllSeries, this.#context, "*"));
     this.#steps.push(...slimitSteps(select, { slimit, sortKeys: [], keyItems: [] }));
   }
+}
+
+/** True if the step has a function of preceding rows, such as `difference`. */
+function relatesRows(step: ComputeStep | undefined): boolean {
+  const calls = step?.items.flatMap(({ expression }) => callsIn(expression)) ?? [];
+  return calls.some((call) => entryOf(call.function).kind === "neighbours");
 }
 
 /** True for an aggregate of a measurement that each replica can compute in part. */

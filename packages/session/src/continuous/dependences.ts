@@ -11,6 +11,7 @@ import {
   isAggregate,
   isPlainTagQuery,
   levelsOf,
+  PATH_TAG,
   rowKeysOf,
   type SelectStatement,
   seriesIn,
@@ -108,9 +109,9 @@ function withoutGroups(query: SelectStatement): SelectStatement {
     const keys = [...new Set([...rowKeysOf({ ...inner, items: [] }), ...rowKeysOf({ ...query, items: [] })])];
     return { ...rows, alignByDevice: false, alignByTags: { keys } };
   }
-  return groupByTags === undefined
-    ? { ...rows, ...(alignByTags && { alignByTags }) }
-    : { ...rows, alignByDevice: true };
+  if (alignByTags === undefined) return groupByTags === undefined ? rows : { ...rows, alignByDevice: true };
+  if (alignByTags.mixesDevices === true || query.pathKeys?.hasDevice === true) return { ...rows, alignByTags };
+  return { ...rows, alignByTags: { ...alignByTags, keys: [...alignByTags.keys, PATH_TAG] } };
 }
 
 /** A query finds the last point of a stored series by itself, but it sees only the rows that its subquery returns. */

@@ -10,8 +10,16 @@ import {
   ttlsNear,
   ttlTopOf,
 } from "@ringtide/common";
-import { earlier, type ResultSources, type SourcedColumn } from "@ringtide/query";
-import { type Call, expressionsOf, hasKeyedTargets, hasPlainSets, nodesOfTarget, seriesIn } from "@ringtide/sql";
+import { earlier, firstKeysOf, type ResultSources, type SourcedColumn } from "@ringtide/query";
+import {
+  type Call,
+  expressionsOf,
+  hasKeyedTargets,
+  hasPlainSets,
+  nodesOfTarget,
+  rowKeysOf,
+  seriesIn,
+} from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -113,8 +121,8 @@ export class SourceExpiry {
    * TTL that the query may read.
    */
   readonly #ofSets: { readonly ttlMs: number | undefined } | undefined;
-  /** With other keyed targets, the look-back has other partitions than the result, so all share one scope. */
-  readonly #hasPlainSets: boolean;
+  /** The number of keys of plain tag sets. Other keyed targets share one scope, as the look-back has other partitions. */
+  readonly #setKeys: number;
   readonly #ttlMsOf: (device: string) => number | undefined;
   readonly #options: SessionServiceOptions;
   readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
@@ -137,7 +145,7 @@ export class SourceExpiry {
       expressions.flatMap(callsIn).some((call) => call.function === "over");
     this.#ofSets =
       hasKeyedTargets(select) || readsOtherDevices ? { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs } : undefined;
-    this.#hasPlainSets = hasPlainSets(select);
+    this.#setKeys = hasPlainSets(select) ? rowKeysOf(select).length : 0;
     const { ttls } = options.cluster.metaState;
     this.#ttlMsOf = (device) => {
       const ttlMs = nearestTtl(ttls, device)?.ttlMs;
@@ -148,7 +156,8 @@ export class SourceExpiry {
 
   /** Columns with the same scope expire together. `device` is the rows' device or tag set, with ALIGN BY. */
   scopeOf(device: string | undefined, { series }: SourcedColumn): string {
-    if (this.#ofSets !== undefined) return this.#hasPlainSets ? (device ?? "") : "";
+    // The look-back divides tag sets by device.
+    if (this.#ofSets !== undefined) return firstKeysOf(device ?? "", this.#setKeys);
     // A column such as `hour(time)` has no series, and depends on the rows of all others.
     if (device === undefined && series === "root") return "";
     return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";

@@ -18,6 +18,7 @@ export const IOTDB_SYNTAX: Syntax = {
   hasLocalTime: false,
   hasSubqueries: false,
   alwaysCountsRuns: true,
+  mixesSetDevices: true,
   deletesRows: false,
   schedules: "earlier",
 };

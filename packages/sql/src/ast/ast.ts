@@ -261,7 +261,7 @@ export interface SelectStatement extends SelectClauses {
   /** `ALIGN BY DEVICE ALL AS name`: a virtual BOOLEAN series with a point wherever any series of its device has one. */
   readonly rowMarker?: string;
   readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
-  /** Set if `alignByTags` keeps the devices of a set apart. Says whether it has the keys `Level` and `Device`. */
+  /** Set if `alignByTags` stands for other clauses. Says whether it has the keys `Level` and `Device`. */
   readonly pathKeys?: { readonly levels: readonly number[] | undefined; readonly hasDevice: boolean };
   /** DISABLE ALIGN: each series has its own time column, and LIMIT and OFFSET apply per series. */
   readonly disableAlign?: true;

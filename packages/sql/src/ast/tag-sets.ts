@@ -18,8 +18,8 @@ export interface AlignByTags<Select, Expression> {
   /** With descending rows, FILL and functions of preceding rows use the row before in the result, not in time. */
   readonly followsRowOrder?: true;
   readonly reversesSets?: true;
-  /** Within aggregates, functions of consecutive rows see each device by itself. `pathKeys` implies this. */
-  readonly separatesDevices?: true;
+  /** FILL, `integral` and functions of consecutive rows read a set as one series, instead of each device by itself. */
+  readonly mixesDevices?: true;
   /** SLIMIT and SOFFSET count the sets of all devices in ascending order, whatever their series and points. */
   readonly countsEmptySets?: true;
 }

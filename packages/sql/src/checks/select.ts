@@ -175,6 +175,7 @@ function rareParts(
   const groupByClock = clause("groupByTime")?.clock;
   const groupByTags = clause("groupByTags")?.keys;
   const keys = clause("alignByTags")?.keys;
+  const mixesDevices = parts.syntax.mixesSetDevices && parts.pathKeys === undefined;
   const devices = clause("alignByDevice");
   const having = clause("having");
   const withoutNull = clause("withoutNull");
@@ -184,7 +185,7 @@ function rareParts(
     ...(groupByRows !== undefined && { groupByRows }),
     ...(groupByClock !== undefined && { groupByClock }),
     ...(groupByTags !== undefined && { groupByTags }),
-    ...(keys !== undefined && { alignByTags: { keys } }),
+    ...(keys !== undefined && { alignByTags: mixesDevices ? { keys, mixesDevices } : { keys } }),
     ...(parts.pathKeys !== undefined && { pathKeys: parts.pathKeys }),
     ...(devices?.rowMarker !== undefined && { rowMarker: checkedRowMarker(parts, devices.rowMarker, devices.place) }),
     ...(having !== undefined && { having: checkedHaving(parts, having, hasTimeWindows(clause)) }),
