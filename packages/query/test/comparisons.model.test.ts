@@ -66,7 +66,9 @@ it("joins a reference series that is longer than a batch", async () => {
   const times = Array.from({ length: 20_000 }, (_, at) => at - 20_000);
   const own = DEVICES.map((device) => seriesOf(device, "v", [-20_000, -3], () => 1));
   const cluster = TestCluster.naive([seriesOf(STATION, "r", times, (at) => at % 2), ...own], ["root.a"], 5000);
-  const { rows } = await cluster.rows(`SELECT duration_if(v > ${STATION}.r) FROM root.a.*.* ALIGN BY DEVICE`);
+  const { rows } = await cluster.rows(
+    `SELECT duration_if(v > ${STATION}.r) FROM root.a.*.* WHERE time <= now() ALIGN BY DEVICE`,
+  );
   expect(rows.map(({ values }) => values)).toEqual(DEVICES.map((device) => [device, 10]));
 });
 

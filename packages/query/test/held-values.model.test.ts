@@ -131,7 +131,7 @@ it("a maximum age of more than an era does not lose its last interval to roundin
     ["root.a"],
   );
   const session = { now: 4n * ERA_SPAN, precision: "ns", zone: "UTC" } as const;
-  const [row] = await queryPlant(cluster, session, "SELECT duration(v, 60d) FROM root.a.d");
+  const [row] = await queryPlant(cluster, session, "SELECT duration(v, 60d) FROM root.a.d WHERE time <= now()");
   expect(row?.values[0]).toBeCloseTo(60 * 86_400, 6);
 });
 

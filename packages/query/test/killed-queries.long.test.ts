@@ -53,7 +53,7 @@ const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, rea
   hide: [`SELECT sum(a) FROM root.g.* ${WINDOWS} HAVING count(b) > 4 ORDER BY max_value(b) ALIGN BY DEVICE`],
   limit: [
     "SELECT a FROM root.g.* LIMIT 500 OFFSET 20",
-    "SELECT * FROM (SELECT a, time_shift(a, 5ms) FROM root.g.* ALIGN BY DEVICE) OFFSET 1",
+    "SELECT * FROM (SELECT a, time_shift(a, 5ms) FROM root.g.* WHERE time >= 0 ALIGN BY DEVICE) OFFSET 1",
   ],
   keyColumns: ["SELECT a FROM root.g.* ORDER BY device DESC ALIGN BY DEVICE"],
   emptyWindows: [`SELECT sum(a) FROM root.g.* ${WINDOWS} ALIGN BY TAGS(unit)`],

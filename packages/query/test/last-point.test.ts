@@ -89,3 +89,10 @@ it("finds the last point of a fleet without scanning the other series", async ()
   expect(await valuesOf(new TestCluster(readers, ["root.g"]), sql)).toEqual([50]);
   expect([...scanned]).toEqual(["state"]);
 });
+
+it("needs no memory for the names of the other series", async () => {
+  const others = Array.from({ length: 3000 }, (_, at) => series(`m${at}`, BigInt(at % 500)));
+  const cluster = clusterOf([series("state", 0n), ...others]);
+  cluster.maxMemoryBytes = 1_000_000;
+  expect(await valuesOf(cluster, "SELECT duration(state) FROM root.h.a")).toEqual([0.499]);
+});

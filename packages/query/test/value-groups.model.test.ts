@@ -154,8 +154,10 @@ it("aggregates the held values of a tag set whose rows exceed the memory", async
   cluster.computesHere = true;
   const valuesOf = async (sql: string): Promise<unknown[]> =>
     (await cluster.rows(sql)).rows.flatMap(({ values }) => values);
-  expect(await valuesOf("SELECT duration(state) FROM root.a.* GROUP BY state ALIGN BY TAGS()")).toEqual([0, 20, 1, 20]);
-  expect(await valuesOf("SELECT duration(state) FROM root.a.* ALIGN BY TAGS()")).toEqual([40]);
+  expect(
+    await valuesOf("SELECT duration(state) FROM root.a.* WHERE time <= now() GROUP BY state ALIGN BY TAGS()"),
+  ).toEqual([0, 20, 1, 20]);
+  expect(await valuesOf("SELECT duration(state) FROM root.a.* WHERE time <= now() ALIGN BY TAGS()")).toEqual([40]);
   await expect(valuesOf("SELECT duration(state), mode(state) FROM root.a.* ALIGN BY TAGS()")).rejects.toMatchObject({
     code: "QUERY_TOO_LARGE",
   });

@@ -11,20 +11,20 @@ import { resolveBuiltInColumns } from "./built-in-columns.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { type BindContext, DataTimes } from "./data-times.ts";
 import { subqueryFor } from "./device-keys.ts";
-import { endingAt, needsLastPoint } from "./last-point.ts";
+import { endingAt, findLastPoint, needsLastPoint } from "./last-point.ts";
 import { bindLocfAggregates } from "./locf-aggregates.ts";
 import { needsSplit, splitOf, UNGROUPED } from "./split.ts";
 
 export async function completeStatement(written: BoundSelect, context: BindContext): Promise<BoundSelect> {
-  const { rules, options } = context.run;
+  const { run, runPlan } = context;
+  const { rules, options } = run;
   const select = rules.weightsLocf ? bindLocfAggregates(written, options.now) : written;
   if (!rules.endsWithData || !needsLastPoint(select, options.now)) return await completeSelect(select, context);
-  const times = new DataTimes(context, completeLevel);
   const open = endingAt(select, options.now);
   // Inner queries are built from the end. Without them, the search runs beside that for the first point.
   if (select.input.of !== "series" || needsSplit(open, options))
-    return await completeSelect(endingAt(select, await times.lastPointOfDevices(select)), context);
-  const search = times.lastPointOfDevices(select);
+    return await completeSelect(endingAt(select, await findLastPoint(select, run, runPlan)), context);
+  const search = findLastPoint(select, run, runPlan);
   const completing = completeSelect(open, context);
   // Neither may still be running if the other fails.
   await Promise.allSettled([completing, search]);

@@ -26,7 +26,6 @@ import { planOf } from "../plan/plan.ts";
 import { rangeOf } from "../plan/range.ts";
 import { setClockRange, setRows, setWindowsOf } from "../plan/sets.ts";
 import { earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
-import { lastTimesPlan } from "./last-point.ts";
 import { measurementsIn } from "./names.ts";
 
 export interface BindContext {
@@ -60,14 +59,6 @@ export class DataTimes {
     this.#context = context;
     this.#complete = complete;
     this.#now = context.run.options.now;
-  }
-
-  /** Returns the time of the last point of a statement's devices that is not in the future, or now if there is none. */
-  async lastPointOfDevices(select: BoundSelect): Promise<bigint> {
-    const times = await this.#inOwnRun(async (run) =>
-      rangeOfValues(await this.#context.runPlan(run, lastTimesPlan(select, run)), run.pacer),
-    );
-    return isEmptyRange(times) ? this.#now : times.to;
   }
 
   /** Ends open windows at the last point. Those of a subquery end first, because the outer ones follow them. */

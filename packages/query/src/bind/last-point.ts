@@ -1,26 +1,20 @@
 /* A statement without any time range ends with the last point of its devices, instead of now. */
 
 import { PathPattern } from "@ringtide/common";
-import type { TimeRange } from "@ringtide/engine";
-import {
-  aggregatesLocfOverTime,
-  callOf,
-  callsIn,
-  entryOf,
-  expressionsOf,
-  hasEpisodes,
-  hasValueGroups,
-} from "@ringtide/sql";
+import { aggregatesLocfOverTime, callsIn, entryOf, expressionsOf, hasEpisodes, hasValueGroups } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { OWN_RULES } from "../api.ts";
 import { type BoundSelect, NO_CLAUSES, seriesInputOf, subqueryOf, withParameters } from "../bound-select.ts";
+import type { RunPlan } from "../coordinator/fill.ts";
+import { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
-import type { RowsPlan } from "../model.ts";
+import type { Plan } from "../model.ts";
 import { isTimeTest } from "../plan/cuts.ts";
 import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
 import { rangeOf } from "../plan/range.ts";
 import { joinPath, type PlanContext } from "../plan/select.ts";
-import { setRows } from "../plan/sets.ts";
+import { lastPlan } from "../plan/series.ts";
+import { later } from "../ranges.ts";
 import { measurementsIn } from "./names.ts";
 import { hasShift } from "./time-shifts.ts";
 
@@ -64,25 +58,42 @@ export function endingAt(select: BoundSelect, lastPoint: bigint): BoundSelect {
 }
 
 /**
- * Plans one row with `max_time` of each measurement of the devices that a statement selects from. Replicas answer it from
- * the last point of each series, so its cost does not depend on the length of the history.
+ * Returns the time of the last point of a statement's devices that is not in the future, or now if there is none. It
+ * streams a SELECT LAST, whose cost depends neither on the length of the history nor on the number of distinct names.
  */
-export function lastTimesPlan(select: BoundSelect, { cluster, options }: PlanContext): RowsPlan {
-  const innermost = levelsOf(select).at(-1) ?? select;
-  const range: TimeRange = { from: MIN_TIME, to: options.now };
-  const from = selectedDevices(innermost);
-  const devices: BoundSelect = {
-    ...NO_CLAUSES,
-    input: { of: "series", from },
-    items: [{ expression: callOf("max_time", [columnNamed("*")]), alias: undefined }],
-    parameters: { range, tagCondition: innermost.parameters.tagCondition, windowEnds: undefined },
-  };
-  const { items } = devices;
-  const read = { items, keys: [], descending: false, windows: undefined, maxRows: undefined, reversesSets: false };
+export async function findLastPoint(select: BoundSelect, outer: QueryRun, runPlan: RunPlan): Promise<bigint> {
+  const { cluster, options, signal } = outer;
   const rules = { ...OWN_RULES, fixesDepth: true, hasNotes: false };
-  const plan = setRows(devices, read, { cluster, options: { ...options, rules } });
+  const run = new QueryRun(cluster, { ...options, rules, signal, takesPoints: false });
+  try {
+    let last: bigint | undefined;
+    for await (const { rows, times } of (await runPlan(run, lastPointsPlan(select, run))).batches) {
+      if (rows > 0 && times !== undefined) {
+        const offset = times.offsets.reduce((a, b) => Math.max(a, b));
+        last = later(last ?? MIN_TIME, times.base + BigInt(offset));
+      }
+      if (run.pacer.isDue) await run.pacer.pace();
+    }
+    return last ?? options.now;
+  } finally {
+    await run.close();
+  }
+}
+
+function lastPointsPlan(select: BoundSelect, context: PlanContext): Plan {
+  const innermost = levelsOf(select).at(-1) ?? select;
+  const from = selectedDevices(innermost);
+  const { tagCondition } = innermost.parameters;
+  const lastPoints: BoundSelect = {
+    ...NO_CLAUSES,
+    last: true,
+    input: { of: "series", from },
+    items: [{ expression: columnNamed("*"), alias: undefined }],
+    parameters: { range: { from: MIN_TIME, to: context.options.now }, tagCondition, windowEnds: undefined },
+  };
+  const plan = lastPlan(lastPoints, context);
   // Here `*` matches no deeper device, so a statement about one device needs no other group.
-  const groups = [...new Set(cluster.groupsOf(from.map((device) => new PathPattern(device))))];
+  const groups = [...new Set(context.cluster.groupsOf(from.map((device) => new PathPattern(device))))];
   return { ...plan, source: { ...plan.source, groups } };
 }
 
