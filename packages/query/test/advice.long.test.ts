@@ -137,7 +137,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
     [140],
   ],
   [`SELECT count(day + price) ${A}`, "points should count", `SELECT count(day + locf(price)) ${A}`, [3]],
-  [`SELECT avg(volts * amps) ${A}`, "with a time range", `SELECT time_weighted_avg(volts * amps) ${A} ${RANGE}`, [140]],
   [
     `SELECT integral(volts * amps) ${A} ${RANGE}`,
     "around each",
@@ -180,4 +179,9 @@ it.each([
   `SELECT count_if(parts > 1), count_if(parts > 1, 1) ${A}`,
 ])("a statement that means what it says has no hint: %s", async (sql) => {
   expect((await ask(sql)).hints).toEqual([]);
+});
+
+it("the mean of a product is weighted by time, also without a time range", async () => {
+  const { notes } = await ask(`SELECT avg(volts * amps) ${A}`);
+  expect(notes).toEqual([expect.stringContaining(`write: SELECT time_weighted_avg(volts * amps) ${A}`)]);
 });

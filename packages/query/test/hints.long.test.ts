@@ -228,7 +228,7 @@ describe.each([A, ALL])("a misspelled held series %s", (from) => {
   );
 });
 
-it.each([`SELECT avg(locf(power)) ${ALL} WHERE locf(ampz) > 0 ALIGN BY DEVICE`])(
+it.each([`SELECT max(locf(power)) ${ALL} WHERE ampz > 0 ALIGN BY DEVICE`])(
   "a hint does not hide the note on an unknown name: %s",
   async (sql) => {
     const { notes } = await ask(sql);

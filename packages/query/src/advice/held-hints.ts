@@ -21,12 +21,13 @@ import {
   seriesIn,
 } from "@ringtide/sql";
 import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@ringtide/tsfile";
-import { bindClauses, holdsValues } from "../bind/clauses.ts";
+import { bindClauses, holdsValues, outlineOf } from "../bind/clauses.ts";
 import { pointFiltersOf } from "../bind/locf-aggregates.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
 import { startOf } from "../partitions.ts";
+import { coveredRange, isOneDevice } from "../plan/held.ts";
 import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
 import { timeRangeOf, withinRange } from "../plan/range.ts";
 import { ALL_TIMES, earlier, intersectRanges, later } from "../ranges.ts";
@@ -98,9 +99,13 @@ export function hintOnStoppedDevice(checked: CheckedSelect): Promise<string | un
   const silence = ticksOf(MIN_SILENCE_MS, precision);
   // Without any range, values hold until the last point of all devices. A plan of several queries does not show it.
   const timeline = plan.source.held ?? plan.steps.find((step) => step.kind === "hold")?.timeline;
-  const end = from === MIN_TIME && to === MAX_TIME ? timeline?.now : now;
+  const isOpen = from === MIN_TIME && to === MAX_TIME;
+  const end = isOpen ? timeline?.now : now;
+  if (end === undefined || (isOpen && isOneDevice(outlineOf(select)))) return undefined;
+  // Windows without a lower bound start at the first point, which the plan already knows.
+  const start = later(from, coveredRange(plan.source).from);
   // A range that ends with `today()` counts nearly all of the silence.
-  if (end === undefined || to < end - silence || earlier(end, to) - from <= silence) return undefined;
+  if (to < end - silence || earlier(end, to) - start <= silence) return undefined;
   const calls = growingAggregatesOf(select, from);
   return calls.length === 0 ? undefined : probeStoppedDevices(checked, calls, { from: end - silence, to: end - 1n });
 }

@@ -12,11 +12,9 @@ import {
   levelsOf,
   type SelectStatement,
 } from "@ringtide/sql";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { joinsRows } from "../expressions/operands.ts";
-import { timeRangeOf } from "../plan/range.ts";
 import { type CheckedSelect, type Edit, suggest, textAt, withLocf } from "./hint-probes.ts";
 
 /** The aggregates whose result does not change if a row is repeated at a later time. */
@@ -42,13 +40,8 @@ export async function adviceOnOperands(
   const suggestWith = (own: readonly Edit[]): Promise<string | undefined> =>
     probes.suggestValid(select, [...edits, ...own]);
   if (parts.every(isTotal)) return adviceOnZeros(await suggestWith(withZeros(run, parts)));
-  const aggregates = parts.map(aggregateOf);
-  if (aggregates.includes("integral"))
-    return `${IF_HELD}, put locf around each series of integral, and give a time range`;
-  // Without a range, the last values would be weighted with all the time until now.
-  const { from, to } = timeRangeOf(select.where, run.options.now);
-  if (aggregates.includes("avg") && from === MIN_TIME && to === MAX_TIME && select.groupBy === undefined)
-    return `${IF_HELD}, use time_weighted_avg with a time range instead of avg`;
+  if (parts.some((part) => aggregateOf(part) === "integral"))
+    return `${IF_HELD}, put locf around each series of integral`;
   const held = parts.map((part): readonly Edit[] | undefined => {
     if (joinsRows(part)) return undefined;
     const name = aggregateOf(part);

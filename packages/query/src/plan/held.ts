@@ -401,7 +401,7 @@ function needsTwoEnds({ parameters, timeWindows, where }: BoundSelect, held: rea
   return held.some((call) => call.function === "consumption" || (dividesTime && !usesLengths(call)));
 }
 
-function isOneDevice(select: BoundSelect): boolean {
+export function isOneDevice(select: BoundSelect): boolean {
   const { from } = seriesInputOf(select);
   return from.length === 1 && !hasWildcard(from[0] ?? "");
 }
