@@ -182,6 +182,6 @@ it.each([
 });
 
 it("the mean of a product is weighted by time, also without a time range", async () => {
-  const { notes } = await ask(`SELECT avg(volts * amps) ${A}`);
-  expect(notes).toEqual([expect.stringContaining(`write: SELECT time_weighted_avg(volts * amps) ${A}`)]);
+  const { hints } = await ask(`SELECT avg(volts * amps) ${A}`);
+  expect(hints).toEqual([expect.stringContaining(`write: SELECT time_weighted_avg(volts * amps) ${A}`)]);
 });
