@@ -95,3 +95,4 @@ export {
   parseTimestamp,
 } from "./time/times.ts";
 export { mistakeInArithmetic } from "./time/typed-times.ts";
+export { type MeaningChange, SQL_VERSION, type UpgradedText, upgradeText } from "./upgrade/upgrade-text.ts";

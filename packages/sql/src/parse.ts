@@ -36,7 +36,18 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
 
 /** Parses the text of a stored continuous query or alert. Without `hasWholeNames`, names end as they did up to 0.4.0. */
 export function parseStored(sql: string, options: ParseOptions, hasWholeNames: boolean): ParsedStatement {
-  return parseWith((text, how) => readStored(text, how, hasWholeNames).statement, sql, { ...options, isStored: true });
+  return parseWith((text, how) => readStored(text, how, hasWholeNames).statement, sql, options);
+}
+
+/** Returns the tokens that `parseStored` reads, also for an invalid statement. Throws a Fault if it cannot be scanned. */
+export function storedTokens(
+  sql: string,
+  options: ParseOptions & ScanOptions,
+  hasWholeNames: boolean,
+): readonly IToken[] {
+  const parsed = orFault(() => readStored(sql, options, hasWholeNames));
+  if (!(parsed instanceof Fault)) return parsed.tokens;
+  return scan(sql, { ...options, storedReading: hasWholeNames ? "usual" : "short" }).tokens;
 }
 
 type Read = (sql: string, options: ParseOptions & ScanOptions) => ParsedStatement;

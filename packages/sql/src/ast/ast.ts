@@ -582,8 +582,8 @@ export interface ParseOptions {
    * sets it for INSERT and DELETE.
    */
   readonly needsUniqueTimes?: boolean;
-  /** Set by `parseStored`. A stored statement keeps the meaning that it was created with, so it is never ambiguous. */
-  readonly isStored?: boolean;
+  /** Called with the offset of each string that is read as a text. */
+  readonly onText?: (offset: number) => void;
   /** The offsets of the tokens in double quotes that name a series or column. Such a token is refused as a text. */
   readonly seriesInQuotes?: readonly number[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */

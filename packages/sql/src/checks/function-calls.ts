@@ -213,9 +213,9 @@ function positionalOf(
 }
 
 /** Other databases write 0.95 for the 95th percentile. */
-function checkPercent(text: string, place: Place, { syntax = OWN_SYNTAX, isStored }: ParseOptions): void {
+function checkPercent(text: string, place: Place, { syntax = OWN_SYNTAX }: ParseOptions): void {
   const percent = Number(text);
-  if (!syntax.refusesAmbiguity || isStored === true || percent <= 0 || percent >= 1) return;
+  if (!syntax.refusesAmbiguity || percent <= 0 || percent >= 1) return;
   const scaled = Number((100 * percent).toPrecision(15));
   const asFraction = scaled < 1 ? `'percent'='${scaled}'` : String(scaled);
   refuse(

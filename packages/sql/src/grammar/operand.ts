@@ -161,6 +161,7 @@ export function literalOf(operand: Operand, options: ParseOptions): Literal {
       return wordLiteral(operand.token);
     case "string":
       if (operand.token.payload === NAMES_SERIES) throw ambiguousText(operand.token);
+      options.onText?.(operand.place.offset);
       return textLiteral(unquote(operand.token), options);
     case "integer":
     case "decimal":
