@@ -22,6 +22,7 @@ export {
 } from "./base/members.ts";
 export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
+export { PeriodicTask, type TaskPorts } from "./base/periodic-task.ts";
 export {
   type BlindDevice,
   type BlindSpots,
@@ -120,7 +121,7 @@ export {
   type StoredRule,
   withEarlierProgress,
 } from "./meta/continuous-queries.ts";
-export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
+export { checkedDashboard, checkedPanel, checkedRange, MAX_PANEL_SQL_LENGTH } from "./meta/dashboard-format.ts";
 export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
 export { MetaStore } from "./meta/meta-store.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";

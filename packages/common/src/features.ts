@@ -28,6 +28,8 @@ const FEATURES = {
   tenantLimits: 7,
   /** A query fragment names its user, so that a replica's memory limit refuses the user who holds most. */
   fragmentUsers: 7,
+  /** Stored statements have the version of their SQL, and those of earlier releases are rewritten. */
+  sqlVersions: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

@@ -48,7 +48,20 @@ export interface SavedDashboard {
   readonly changedBy: string;
   readonly changedMs: number;
   readonly dashboard: Dashboard;
+  /** The version of SQL that the panels are written in. Without it, they have the meaning that 0.6.0 gave them. */
+  readonly sqlVersion?: number;
+  /** The panels that could not keep the meaning of an earlier release. The next save removes them from this list. */
+  readonly changes?: readonly PanelChange[];
 }
+
+export interface PanelChange {
+  /** Counts from 1. */
+  readonly panel: number;
+  readonly change: string;
+}
+
+/** The JSON of Export and Import. Releases up to 0.6.0 exported no `sqlVersion`. */
+export type DashboardFile = Dashboard & Pick<SavedDashboard, "sqlVersion">;
 
 /** The response to `GET console/dashboard?id=ID`, which may fail with DASHBOARD_NOT_FOUND, and to a save. */
 export interface ConsoleDashboard extends SavedDashboard {
@@ -74,7 +87,8 @@ export interface DashboardRevision {
  * was deleted, DASHBOARD_EXISTS for its name, and DASHBOARD_INVALID, which says what is wrong with any imported JSON.
  */
 export interface DashboardSave extends DashboardRevision {
-  readonly dashboard: Dashboard;
+  /** In the console's call, a `sqlVersion` below the current one asks for a rewrite of the panels. */
+  readonly dashboard: DashboardFile;
 }
 
 /** The body of `POST console/panel`. The panel need not be saved. */

@@ -11,6 +11,7 @@ import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { measuredScans } from "./monitoring/scan-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import { type NodeOptions, ownMachineOf } from "./node-options.ts";
+import { rewriteStatementsTask } from "./operator/statement-upgrade.ts";
 import { clusterLimits, clusterOptions, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
@@ -84,6 +85,7 @@ export class Node {
       sessions = openSessions(options, cluster, receivers, endpoints, await options.issueOwnerKey?.());
       const writes = new WriteCheck(cluster, ports.clock, config);
       cluster.whileRunning(writes);
+      cluster.whileLeading(rewriteStatementsTask(cluster, ports));
       readiness.serves({
         ...ports,
         cluster,

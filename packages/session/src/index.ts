@@ -41,6 +41,7 @@ export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
 export { changesNothing, needsOf, STATEMENT_ENTRIES } from "./statements.ts";
+export { MEANING_CHANGES, needsUpgrade, requireSameMeaning, upgradedDefinition } from "./stored-texts.ts";
 export { summaryOfStatement } from "./summaries.ts";
 export type { TranslatedQuery, TranslatedRun, Translator } from "./translator.ts";
 export type { ShedReason, WriteProgress, WriteProtocol, WriteSender } from "./write-gate.ts";

@@ -212,6 +212,23 @@ describe("the unit of a column", () => {
 });
 
 describe("a dashboard", () => {
+  it("is rewritten if it is imported from a file of an earlier release", async () => {
+    const sql = "SELECT count_if(t > 1) FROM root.a.d";
+    const importAs = async (id: string, sqlVersion: unknown): Promise<string | undefined> => {
+      const dashboard = { sqlVersion, name: id, range: RANGE, panels: [{ title: "", kind: "table", sql }] };
+      await call("save-dashboard", { id, revision: 0, dashboard });
+      const load = (): Promise<ConsoleDashboard> => call(`dashboard?id=${id}`);
+      await expect.poll(load).toMatchObject({ sqlVersion: 7 });
+      const saved = await load();
+      await call("delete-dashboard", { id, revision: saved.revision });
+      return saved.dashboard.panels[0]?.sql;
+    };
+    expect(await importAs("earlier", 6)).toBe("SELECT count_if(t > 1, 1) FROM root.a.d");
+    expect(await importAs("current", 7)).toBe(sql);
+    expect(await importAs("typed", undefined)).toBe(sql);
+    for (const version of [8, "7"]) await expect(importAs("later", version)).rejects.toThrow("DASHBOARD_INVALID");
+  });
+
   it("shows other users only the panels that they may run", async () => {
     await save("root", "mixed", 0, "SELECT t FROM root.a.d", "SELECT s FROM root.secret.d", "SHOW CLUSTER");
     await save("root", "hidden", 0, "SELECT t FROM root.a.d WHERE root.secret.d.s > 0");

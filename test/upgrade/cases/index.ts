@@ -2,6 +2,13 @@ import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { CONSOLE_LOGINS } from "./console-logins.ts";
 import { OTHER_MACHINES } from "./other-machines.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
+import { REWRITTEN_STATEMENTS } from "./rewritten-statements.ts";
 import { TOKENS } from "./tokens.ts";
 
-export const UPGRADE_CASES: readonly UpgradeCase[] = [CONSOLE_LOGINS, OTHER_MACHINES, REASSIGNED_QUERIES, TOKENS];
+export const UPGRADE_CASES: readonly UpgradeCase[] = [
+  CONSOLE_LOGINS,
+  OTHER_MACHINES,
+  REASSIGNED_QUERIES,
+  REWRITTEN_STATEMENTS,
+  TOKENS,
+];

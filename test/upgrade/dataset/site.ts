@@ -76,7 +76,9 @@ export async function dashboardOf(node: SiteNode, id: string): Promise<unknown> 
   const response = await fetch(`http://${node.http}/console/dashboard?id=${id}`, {
     headers: { "ringtide-console": "1", connection: "close" },
   });
-  return response.json();
+  // An upgrade adds the version in the background.
+  const { sqlVersion: _, ...saved } = (await response.json()) as { readonly sqlVersion?: number };
+  return saved;
 }
 
 /** Reads the objects of `writeSiteObjects`. */

@@ -29,11 +29,17 @@ const DEFINITION = fields({
   database: ifValid(TEXT),
   /** For an alert rule: the other paths of the definitions whose episodes and pauses it has inherited. */
   formerPaths: ifValid(listOf(TEXT)),
+  /** Requires the feature `sqlVersions`. Without this, a text in Ringtide's SQL has the meaning that 0.6.0 gave it. */
+  sqlVersion: ifValid(COUNT),
 });
 
 export interface ContinuousDefinition extends v.InferOutput<typeof DEFINITION> {
   /** The latest start among the inherited episodes and pauses. The meta group sets it, and only with `formerPaths`. */
   readonly inheritedUntil?: string;
+  /** How the meaning of a rewritten text differs from the one that it was created with. */
+  readonly changes?: readonly string[];
+  /** For a rewritten alert rule: the original names of its values, by the new text of their aggregates. */
+  readonly valueNames?: Readonly<Record<string, string>>;
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */
@@ -64,6 +70,17 @@ const REASSIGN_QUERIES = ofKind("reassignQueries", {
 });
 export type ReassignCommand = v.InferOutput<typeof REASSIGN_QUERIES>;
 
+/** Requires the feature `sqlVersions`. Replaces a text that has no version, and affects 0 queries otherwise. */
+const REWRITE_QUERY = ofKind("rewriteQuery", {
+  place: COUNT,
+  created: TICKS,
+  sql: TEXT,
+  sqlVersion: COUNT,
+  changes: listOf(NAME),
+  valueNames: ifValid(TEXTS),
+});
+export type RewriteCommand = v.InferOutput<typeof REWRITE_QUERY>;
+
 export const CONTINUOUS_COMMAND = v.variant("kind", [
   /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   ofKind("createContinuousQuery", { order: DEFINITION, salt: TEXT }),
@@ -87,5 +104,6 @@ export const CONTINUOUS_COMMAND = v.variant("kind", [
   /** Ends the pause of one instance, or else all pauses. Affects that many pauses. */
   ofKind("resumeAlert", { name: TEXT, created: TICKS, key: ifValid(v.string()) }),
   REASSIGN_QUERIES,
+  REWRITE_QUERY,
 ]);
 export type ContinuousCommand = v.InferOutput<typeof CONTINUOUS_COMMAND>;

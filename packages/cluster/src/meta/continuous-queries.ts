@@ -21,6 +21,7 @@ import type {
   ContinuousDefinition,
   ReassignCommand,
   ReplaceAlertCommand,
+  RewriteCommand,
 } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
@@ -155,7 +156,18 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
         return this.#changeRule(command.place, command.attempt, command.change);
       case "reassignQueries":
         return this.#reassign(command);
+      case "rewriteQuery":
+        return this.#rewrite(command);
     }
+  }
+
+  /** The attempt continues, because its node already runs the rewritten text. */
+  #rewrite({ place, created, sql, sqlVersion, changes, valueNames }: RewriteCommand): ApplyOutcome {
+    const query = this.#queries.get(place);
+    if (query?.order.created !== created || query.order.sqlVersion !== undefined) return { ok: true, affected: 0 };
+    const notes = { ...(changes.length > 0 && { changes }), ...(valueNames && { valueNames }) };
+    this.#set({ ...query, order: { ...query.order, sql, sqlVersion, ...notes } });
+    return { ok: true, affected: 1 };
   }
 
   /** Returns the refusal of DROP USER if it would stop a query or rule. The logs of earlier versions have such drops. */
@@ -449,12 +461,13 @@ export function withEarlierProgress(after: string, before: string): string {
   const state = JSON.parse(after) as StoredQueries;
   if (state.continuous === undefined) return after;
   const earlier = (JSON.parse(before) as StoredQueries).continuous?.queries ?? [];
-  // A query may have been reassigned in between.
-  const keyOf = (order: ContinuousDefinition): string => JSON.stringify({ ...order, user: undefined });
-  const progressOf = new Map(earlier.map(({ order, progress }) => [keyOf(order), progress]));
+  // A query may have been reassigned or rewritten in between.
+  const keyOf = (query: ContinuousQuery): string =>
+    JSON.stringify([isRule(query), query.order.name, query.order.created]);
+  const progressOf = new Map(earlier.map((query) => [keyOf(query), query.progress]));
   const queries = state.continuous.queries.map((query) => ({
     ...query,
-    progress: progressOf.get(keyOf(query.order)) ?? NO_PROGRESS,
+    progress: progressOf.get(keyOf(query)) ?? NO_PROGRESS,
   }));
   return JSON.stringify({ ...state, continuous: { ...state.continuous, queries } });
 }

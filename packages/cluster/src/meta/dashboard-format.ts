@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { fields, INTEGER, listOf, type Schema } from "../base/command-schema.ts";
 
 const MAX_PANELS = 24;
+export const MAX_PANEL_SQL_LENGTH = 8000;
 const MAX_BYTES = 64 * 1024;
 /** About 285 years, which fit in a timestamp of any precision. */
 const MAX_MS = 9e12;
@@ -25,7 +26,7 @@ const LIMIT = v.message(v.pipe(v.number(), v.finite()), "must be a number");
 const PANEL = fields({
   title: text(0, 100),
   kind: v.picklist(["plot", "value", "table", "bars", "xy"], "must be one of plot, value, table, bars, xy"),
-  sql: text(1, 8000),
+  sql: text(1, MAX_PANEL_SQL_LENGTH),
   isWide: v.optional(v.boolean("must be one of true, false")),
   lines: v.optional(v.picklist(["auto", "lines", "steps"], "must be one of auto, lines, steps")),
   unit: v.optional(text(0, 20)),

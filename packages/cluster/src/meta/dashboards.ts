@@ -1,7 +1,7 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { SavedDashboard } from "@ringtide/proto";
 import * as v from "valibot";
-import { COUNT, ofKind } from "../base/command-schema.ts";
+import { COUNT, fields, ifValid, listOf, NAME, ofKind } from "../base/command-schema.ts";
 import { type Access, ROOT_USER } from "./access.ts";
 import { checkedDashboard, dashboardBytes } from "./dashboard-format.ts";
 import type { MetaPart } from "./part.ts";
@@ -12,16 +12,29 @@ const CLUSTER_LIMIT = { holder: "the cluster", count: 200, kiB: 2048 };
 const USER_LIMIT = { holder: "a user", count: 50, kiB: 512 };
 
 const TARGET = { id: v.pipe(v.string(), v.regex(/^[\w-]{1,40}$/)), revision: COUNT, user: v.string() };
+// With the default, `checkedDashboard` also reports a missing dashboard.
+const DASHBOARD = v.optional(v.pipe(v.unknown(), v.transform(checkedDashboard)), null);
 const SAVE_COMMAND = ofKind("saveDashboard", {
   ...TARGET,
   atMs: v.number(),
-  // With the default, `checkedDashboard` also reports a missing dashboard.
-  dashboard: v.optional(v.pipe(v.unknown(), v.transform(checkedDashboard)), null),
+  dashboard: DASHBOARD,
+  /** Requires the feature `sqlVersions`. */
+  sqlVersion: ifValid(COUNT),
 });
 type SaveCommand = v.InferOutput<typeof SAVE_COMMAND>;
 
+/** Requires the feature `sqlVersions`. Replaces panels that have no version. `affected` is the new revision, or else 0. */
+const REWRITE_COMMAND = ofKind("rewriteDashboard", {
+  id: TARGET.id,
+  revision: COUNT,
+  sqlVersion: COUNT,
+  dashboard: DASHBOARD,
+  changes: listOf(fields({ panel: COUNT, change: NAME })),
+});
+type RewriteCommand = v.InferOutput<typeof REWRITE_COMMAND>;
+
 /** Requires the feature `dashboards`. After a save, `affected` is the dashboard's revision. */
-export const DASHBOARD_COMMAND = v.variant("kind", [SAVE_COMMAND, ofKind("deleteDashboard", TARGET)]);
+export const DASHBOARD_COMMAND = v.variant("kind", [SAVE_COMMAND, ofKind("deleteDashboard", TARGET), REWRITE_COMMAND]);
 export type DashboardCommand = v.InferOutput<typeof DASHBOARD_COMMAND>;
 
 /** Throws DASHBOARD_INVALID if only the dashboard itself is invalid. */
@@ -59,6 +72,7 @@ export class Dashboards implements MetaPart<DashboardCommand, StoredDashboards> 
   }
 
   execute(command: DashboardCommand): ApplyOutcome {
+    if (command.kind === "rewriteDashboard") return this.#rewrite(command);
     const { id, user, revision } = command;
     const old = this.find(id);
     if (!this.#access.hasUser(user) || (old !== undefined && !this.mayChange(user, old))) {
@@ -67,8 +81,7 @@ export class Dashboards implements MetaPart<DashboardCommand, StoredDashboards> 
     }
     const isSave = command.kind === "saveDashboard";
     // A retry has an outdated revision, but overwrites nothing.
-    if (isSave && old !== undefined && JSON.stringify(old.dashboard) === JSON.stringify(command.dashboard))
-      return { ok: true, affected: old.revision };
+    if (isSave && old !== undefined && isSame(old, command)) return { ok: true, affected: old.revision };
     if (old !== undefined && old.revision !== revision) {
       const message = `user ${old.changedBy} has changed the dashboard since you opened it`;
       return { ok: false, code: "DASHBOARD_CONFLICT", message };
@@ -78,11 +91,30 @@ export class Dashboards implements MetaPart<DashboardCommand, StoredDashboards> 
     return { ok: true, affected: old === undefined ? 0 : 1 };
   }
 
-  #save({ id, revision, user, atMs, dashboard }: SaveCommand, old: SavedDashboard | undefined): ApplyOutcome {
+  /** A new revision keeps a browser from saving the former texts. The limits on size do not apply. */
+  #rewrite({ id, revision, sqlVersion, dashboard, changes }: RewriteCommand): ApplyOutcome {
+    const old = this.find(id);
+    if (old?.revision !== revision || old.sqlVersion !== undefined) return { ok: true, affected: 0 };
+    const next = JSON.stringify(old.dashboard) === JSON.stringify(dashboard) ? revision : ++this.#lastRevision;
+    const rewritten = { ...old, revision: next, dashboard, sqlVersion, ...(changes.length > 0 && { changes }) };
+    this.#list = this.#list.map((saved) => (saved === old ? rewritten : saved));
+    return { ok: true, affected: next };
+  }
+
+  #save(command: SaveCommand, old: SavedDashboard | undefined): ApplyOutcome {
+    const { id, revision, user, atMs, dashboard, sqlVersion } = command;
     if (old === undefined && revision !== 0)
       return { ok: false, code: "DASHBOARD_NOT_FOUND", message: "the dashboard was deleted after you opened it" };
     const owner = old?.owner ?? user;
-    const saved = { id, revision: this.#lastRevision + 1, owner, changedBy: user, changedMs: atMs, dashboard };
+    const saved = {
+      id,
+      revision: this.#lastRevision + 1,
+      owner,
+      changedBy: user,
+      changedMs: atMs,
+      dashboard,
+      ...(sqlVersion !== undefined && { sqlVersion }),
+    };
     const list = [...this.#list.filter((other) => other !== old), saved];
     const owned = list.filter((other) => other.owner === owner);
     const { name } = dashboard;
@@ -110,6 +142,12 @@ export class Dashboards implements MetaPart<DashboardCommand, StoredDashboards> 
     this.#list = dashboards?.list ?? [];
     this.#lastRevision = dashboards?.lastRevision ?? 0;
   }
+}
+
+/** Saving an unchanged dashboard confirms its `changes`. */
+function isSame(old: SavedDashboard, { dashboard, sqlVersion }: SaveCommand): boolean {
+  if (old.changes !== undefined || old.sqlVersion !== sqlVersion) return false;
+  return JSON.stringify(old.dashboard) === JSON.stringify(dashboard);
 }
 
 function overLimit(

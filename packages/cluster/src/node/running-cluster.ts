@@ -104,7 +104,7 @@ export class RunningCluster implements ClusterApi {
   readonly #states: StateWatch;
   readonly #scrub: Scrub;
   /** Periodic tasks that run only while this node leads the meta group. */
-  readonly #tasks: readonly LeaderTask[];
+  readonly #tasks: LeaderTask[];
   readonly #versionTasks: readonly LeaderTask[];
   readonly #ownTasks: LeaderTask[] = [];
   readonly #diskShares: DiskShares;
@@ -386,6 +386,11 @@ export class RunningCluster implements ClusterApi {
 
   whileRunning(task: LeaderTask): void {
     this.#ownTasks.push(task);
+  }
+
+  /** Registers a task that ticks while this node leads the meta group. */
+  whileLeading(task: LeaderTask): void {
+    this.#tasks.push(task);
   }
 
   /** Starts the periodic timer that drives elections, heartbeats and maintenance. */

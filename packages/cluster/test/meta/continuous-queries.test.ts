@@ -76,6 +76,21 @@ describe("continuous queries in the meta state", () => {
     expect(queries.list.map(({ progress }) => progress.next)).toEqual(["10", undefined]);
   });
 
+  it("are rewritten once, and keep their owner, attempt and progress, also in a backup", () => {
+    const { queries, create, note } = part();
+    create("a");
+    note(1, 1, "10");
+    const [original] = queries.list;
+    const before = JSON.stringify(queries.store());
+    const rewrite = (sql: string, created = "1") =>
+      queries.execute({ kind: "rewriteQuery", place: 0, created, sql, sqlVersion: 7, changes: [] });
+    expect([rewrite("of another query", "2"), rewrite("first"), rewrite("second")]).toMatchObject(
+      [0, 1, 0].map((affected) => ({ affected })),
+    );
+    queries.restore(JSON.parse(withEarlierProgress(JSON.stringify(queries.store()), before)));
+    expect(queries.list).toEqual([{ ...original, order: { ...original?.order, sql: "first", sqlVersion: 7 } }]);
+  });
+
   it.each([
     { kind: "createContinuousQuery", order: { name: "a" }, salt: "" },
     { kind: "assignContinuousQueries", assignments: [{ place: -1, before: 0, node: 1 }] },

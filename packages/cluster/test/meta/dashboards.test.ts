@@ -56,3 +56,17 @@ it.each([
 ])("says what is wrong with invalid dashboard %#", (change, message) => {
   expect(() => checkedDashboard({ ...EMPTY, ...change })).toThrow(message);
 });
+
+it("is rewritten once, and a save of the same panels confirms their changes", () => {
+  const { part, save } = setUp();
+  save("a", 0);
+  const dashboard = { ...EMPTY, panels: [PANEL] };
+  const changes = [{ panel: 1, change: "locf" }];
+  const rewrite = (revision: number) =>
+    part.execute({ kind: "rewriteDashboard", id: "a", revision, sqlVersion: 7, dashboard, changes });
+  expect([rewrite(0), rewrite(1), rewrite(2)]).toMatchObject([0, 2, 0].map((affected) => ({ affected })));
+  expect(save("a", 1, "b")).toMatchObject({ code: "DASHBOARD_CONFLICT" });
+  expect(part.list).toMatchObject([{ revision: 2, owner: "root", changedMs: 1, dashboard, changes }]);
+  part.execute({ kind: "saveDashboard", id: "a", revision: 2, user: "root", atMs: 2, dashboard, sqlVersion: 7 });
+  expect(part.find("a")?.changes).toBeUndefined();
+});

@@ -32,9 +32,10 @@ interface ToolbarProps extends BoardProps {
   readonly onAdd: () => void;
 }
 
-function exportJson(dashboard: Dashboard): void {
+function exportJson({ dashboard, sqlVersion }: ConsoleDashboard): void {
+  const json = JSON.stringify({ ...dashboard, sqlVersion }, null, 2);
   const link = document.createElement("a");
-  link.href = `data:application/json,${encodeURIComponent(`${JSON.stringify(dashboard, null, 2)}\n`)}`;
+  link.href = `data:application/json,${encodeURIComponent(`${json}\n`)}`;
   link.download = `${dashboard.name}.json`;
   link.click();
 }
@@ -81,7 +82,7 @@ function Toolbar({ saved, range, onSaved, isEditing, setEditing, setDialog, onAd
       ) : (
         <>
           <Button label="Wall mode" icon="screen" onClick={enterWall} />
-          <Button label="Export" icon="download" onClick={() => exportJson(dashboard)} />
+          <Button label="Export" icon="download" onClick={() => exportJson(saved)} />
           <Button label="Save a copy" icon="copy" onClick={() => setDialog(copyDialog)} />
         </>
       )}

@@ -1,6 +1,6 @@
 /* The list of dashboards, where they are also created and imported. */
 
-import type { ConsoleDashboard, ConsoleDashboards, Dashboard } from "@ringtide/proto";
+import type { ConsoleDashboard, ConsoleDashboards, Dashboard, DashboardFile } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { asCallError, CallError, call } from "../api/calls.ts";
@@ -20,9 +20,11 @@ const INTERVAL_MS = 10_000;
 /** Well above the node's limit for a dashboard, because a file is indented. */
 const MAX_FILE_BYTES = 512 * 1024;
 const BLANK: Dashboard = { name: "", range: DEFAULT_RANGE, panels: [] };
+/** The version of a file that names none. */
+const SQL_OF_0_6 = 6;
 
 /** The node validates the content. */
-async function readDashboard(file: File): Promise<Dashboard> {
+async function readDashboard(file: File): Promise<DashboardFile> {
   const invalid = (reason: string): CallError =>
     new CallError({
       code: "DASHBOARD_INVALID",
@@ -32,9 +34,9 @@ async function readDashboard(file: File): Promise<Dashboard> {
   const bytes = new Uint8Array(await file.arrayBuffer());
   try {
     // Windows PowerShell writes UTF-16 with a byte order mark.
-    return JSON.parse(
-      new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8", { fatal: true }).decode(bytes),
-    ) as Dashboard;
+    const text = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : "utf-8", { fatal: true }).decode(bytes);
+    const dashboard = JSON.parse(text) as DashboardFile;
+    return /^\s*\{/.test(text) ? { sqlVersion: SQL_OF_0_6, ...dashboard } : dashboard;
   } catch (thrown) {
     throw invalid(thrown instanceof SyntaxError ? thrown.message : "it is not UTF-8");
   }

@@ -26,6 +26,7 @@ import { repairProblems } from "./repair-problems.ts";
 import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
+import { changedStatementsOf, statementRemarks } from "./statement-upgrade.ts";
 import { syncProblems } from "./sync-problems.ts";
 import { timeProblems, timeRemarks } from "./time.ts";
 import { expiringTokensOf, tokenProblems, tokenRemarks } from "./token-problems.ts";
@@ -87,6 +88,7 @@ export async function evidenceOf(
     policies: cluster.metaState.policies.map,
     affectedByDefaults: sessions.defaultPolicies.affected(),
     alerts: sessions.alerts.states(facts.statuses.values(), principal && { principal }),
+    changedStatements: await changedStatementsOf(cluster, serving.clock),
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
 }
@@ -132,6 +134,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     trashRemarks,
     continuousRemarks,
     alertRemarks,
+    statementRemarks,
     policyRemarks,
     certificateRemarks,
     tokenRemarks,

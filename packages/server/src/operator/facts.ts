@@ -52,7 +52,6 @@ export interface Sample {
   readonly atMs: number;
 }
 
-/** The input of the checks of `nodetool doctor`. */
 /** A token that has an expiry, which may be far ahead or past. */
 export interface ExpiringToken {
   readonly user: string;
@@ -61,7 +60,18 @@ export interface ExpiringToken {
   readonly expiresMs: number;
 }
 
+/** A stored statement that could not keep the meaning that an earlier release gave it. */
+export interface ChangedStatement {
+  readonly kind: "continuous query" | "alert" | "panel";
+  readonly name: string;
+  readonly owner: string;
+  /** A `MeaningChange`. */
+  readonly change: string;
+}
+
+/** The input of the checks of `nodetool doctor`. */
 export interface Evidence extends ClusterFacts {
+  readonly changedStatements?: readonly ChangedStatement[];
   readonly expiringTokens?: readonly ExpiringToken[];
   /** The statuses from at least one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;

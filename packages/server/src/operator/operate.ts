@@ -14,7 +14,7 @@ import type { Principal } from "@ringtide/session";
 import * as v from "valibot";
 import { needsToExport } from "../exports/rights.ts";
 import type { Serving } from "../readiness.ts";
-import { changeDashboard, dashboardCommand } from "./dashboards.ts";
+import { changeDashboard, dashboardCommand, versionedSave } from "./dashboards.ts";
 import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
 import { createExport, deleteExport, retryExport } from "./export-definitions.ts";
@@ -91,8 +91,10 @@ const HANDLERS: { readonly [Name in OperatorCommandName]: Handler<Name> } = {
   beginJob: ({ cluster }, request) => beginJob(cluster, request),
   job: ({ cluster }) => jobReport(cluster),
   stopJob: ({ cluster }) => stopJob(cluster),
-  saveDashboard: ({ cluster }, request, principal) =>
-    changeDashboard(cluster, dashboardCommand("saveDashboard", cluster, request, principal)),
+  saveDashboard: async ({ cluster }, request, principal) => {
+    const command = dashboardCommand("saveDashboard", cluster, request, principal);
+    return await changeDashboard(cluster, await versionedSave(cluster, command));
+  },
 
   mqttRules: ({ cluster }) => mqttRulesReport(cluster),
   setMqttRule: ({ cluster }, rule) => setMqttRule(cluster, rule),

@@ -30,6 +30,7 @@ import type { AlertMessage, Delivery } from "../receivers.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
+import { versionedDefinition } from "../stored-texts.ts";
 import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
@@ -102,7 +103,7 @@ export class Alerts {
     const statuses = await cluster.clusterStatus();
     const warnings =
       receiver === undefined ? [plainNote(NO_RECEIVER)] : this.#checkReceiver(session, receiver, statuses);
-    const order = {
+    const typed = {
       name,
       sql,
       dialect: dialect.name,
@@ -112,6 +113,7 @@ export class Alerts {
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
       ...(former && { formerPaths: formerPathsOf(this.#parts.rules, former, rule.readPaths) }),
     };
+    const order = await versionedDefinition(cluster, typed, true);
     const salt = this.#parts.guard.saltOf(principal);
     const definition = { order, salt, receiver, labels };
     const time = (ticks: bigint): string => formatTimestamp(ticks, precision, zone);

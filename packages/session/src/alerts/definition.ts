@@ -72,12 +72,14 @@ export class Rule {
   /** For each measurement, a column that is null if a device lacks it. Undefined where no device can lack it. */
   readonly countColumns: readonly (number | undefined)[];
   readonly #sql: string;
+  readonly #valueNames: Readonly<Record<string, string>>;
 
-  /** `sql` is the text that the statement was parsed from. */
-  constructor(statement: CreateAlertStatement, sql: string) {
+  /** `sql` is the text that the statement was parsed from. `valueNames` renames aggregates. */
+  constructor(statement: CreateAlertStatement, sql: string, valueNames: Readonly<Record<string, string>> = {}) {
     const { when, until, tagKeys } = statement;
     this.statement = statement;
     this.#sql = sql;
+    this.#valueNames = valueNames;
     const series = [when, until].flatMap(seriesIn);
     this.readPaths = [...statement.paths, ...series.filter(({ isReference }) => isReference)].map(({ text }) => text);
     this.measurements = [...new Set(series.filter(({ isReference }) => !isReference).map(({ text }) => text))];
@@ -146,9 +148,10 @@ export class Rule {
   #addAggregate(call: Call): Aggregate {
     const { place } = call;
     // Only the count of SILENT has no place in the text.
-    const name = place
+    const text = place
       ? this.#sql.slice(place.offset, place.offset + place.length)
       : `count(${seriesIn(call)[0]?.text})`;
+    const name = this.#valueNames[text] ?? text;
     let aggregate = this.aggregates.find((known) => known.name === name);
     if (aggregate === undefined) {
       aggregate = { name, expression: call, column: this.#addColumn(call), isCount: isCount(call) };

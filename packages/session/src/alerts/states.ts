@@ -17,6 +17,7 @@ import { DataType, type Value } from "@ringtide/tsfile";
 import { LATE_MS } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { showRows } from "../show-rows.ts";
+import { upgradedDefinition } from "../stored-texts.ts";
 import { type BlindReport, blindReportOf, NO_MATCH } from "./blind-texts.ts";
 import { overflowOf } from "./changes.ts";
 import { instanceText, pairsText } from "./instances.ts";
@@ -93,7 +94,7 @@ export function stateOf(
   return {
     name: order.name,
     user: order.user,
-    sql: order.sql,
+    sql: upgradedDefinition(order, true, precision).sql,
     zone: order.zone,
     receiver: alert.receiver,
     pauses,

@@ -3,6 +3,7 @@ import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from 
 import { parseStored } from "@ringtide/sql";
 import type { RunTimes } from "../continuous/schedule.ts";
 import { DIALECTS } from "../dialects/index.ts";
+import { upgradedDefinition } from "../stored-texts.ts";
 import { Rule } from "./definition.ts";
 
 export interface ParsedRule {
@@ -27,7 +28,7 @@ export class StoredRules {
   of(order: ContinuousDefinition): ParsedRule {
     let parsed = this.#parsed.get(order);
     if (parsed === undefined) {
-      const rule = this.#parse(order);
+      const rule = this.#parse(upgradedDefinition(order, true, this.#precision));
       const every =
         rule instanceof RingtideError ? ticksOf(FALLBACK_EVERY_MS, this.#precision) : rule.statement.everyTicks;
       parsed = { rule, every, schedule: multiplesOf(every, BigInt(order.created)) };
@@ -36,12 +37,12 @@ export class StoredRules {
     return parsed;
   }
 
-  #parse({ sql, zone, resolvesQuotedNames }: ContinuousDefinition): Rule | RingtideError {
+  #parse({ sql, zone, resolvesQuotedNames, valueNames }: ContinuousDefinition): Rule | RingtideError {
     try {
       const syntax = { ...DIALECTS.ringtide.syntax, resolvesQuotedNames: resolvesQuotedNames === true };
       const statement = parseStored(sql, { precision: this.#precision, zone, syntax }, true);
       assert(statement.kind === "createAlert", "the text of an alert rule is a CREATE ALERT statement");
-      return new Rule(statement, sql);
+      return new Rule(statement, sql, valueNames);
     } catch (error) {
       return asRingtideError(error);
     }

@@ -26,6 +26,7 @@ import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
+import { versionedDefinition } from "../stored-texts.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
@@ -84,7 +85,7 @@ export class ContinuousQueries {
     const resolvesQuotedNames =
       ambiguity?.hasBackquotedTexts !== true && this.#parts.definitions.needsQuotedNames(sql, zone, dialect);
     const ignoresQuotes = sql.includes("*");
-    const order = {
+    const typed = {
       name,
       sql,
       dialect: dialect.name,
@@ -95,6 +96,7 @@ export class ContinuousQueries {
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
       ...(ignoresQuotes && { ignoresQuotes }),
     };
+    const order = await versionedDefinition(cluster, typed, false);
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     assert(definition.translated === undefined, "a query without a database is SQL");

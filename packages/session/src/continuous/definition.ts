@@ -12,6 +12,7 @@ import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { Pattern } from "../into/paths.ts";
 import { pathsOf, type QueryPaths } from "../into/paths.ts";
+import { upgradedDefinition } from "../stored-texts.ts";
 import type { TranslatedQuery, Translator } from "../translator.ts";
 import { type Dependence, dependencesOf } from "./dependences.ts";
 import { inexactnessOf } from "./inexactness.ts";
@@ -61,7 +62,10 @@ export class Definitions {
     let definition = this.#known.get(order);
     if (definition === undefined) {
       try {
-        definition = order.database === undefined ? this.#read(order) : this.#translate(order);
+        definition =
+          order.database === undefined
+            ? this.#read(upgradedDefinition(order, false, this.#options.precision))
+            : this.#translate(order);
       } catch (error) {
         definition = asRingtideError(error);
       }

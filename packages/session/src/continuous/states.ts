@@ -8,6 +8,7 @@ import {
 import { type NodeId, Pacer, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import { roughTicks } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
+import { upgradedDefinition } from "../stored-texts.ts";
 import type { Chains } from "./chains.ts";
 import { type Definition, type Definitions, neededBefore } from "./definition.ts";
 import { FEEDS_ITSELF, LEAVES_GAPS } from "./inexactness.ts";
@@ -59,7 +60,7 @@ export async function statesOf(
   const states: ContinuousState[] = [];
   for (const query of continuousQueries) {
     if (pacer.isDue) await pacer.pace();
-    const { name, user, sql, created } = query.order;
+    const { name, user, sql, created } = upgradedDefinition(query.order, false, precision);
     const progress = progressOf(query);
     const read = definitions.of(query.order);
     const definition = read instanceof RingtideError ? undefined : read;

@@ -1,10 +1,26 @@
 /* Lists, saves and deletes dashboards. */
 
-import { asRingtideError, Pacer, RingtideError } from "@ringtide/common";
-import type { ConsoleDashboard, ConsoleDashboards, Panel, PanelResult, SavedDashboard } from "@ringtide/proto";
+import { checkedDashboard } from "@ringtide/cluster";
+import { asRingtideError, isObject, Pacer, RingtideError, supports } from "@ringtide/common";
+import type {
+  ConsoleDashboard,
+  ConsoleDashboards,
+  Dashboard,
+  JsonObject,
+  Panel,
+  PanelResult,
+  SavedDashboard,
+} from "@ringtide/proto";
 import { type CallCounts, needsOf } from "@ringtide/session";
-import type { Statement } from "@ringtide/sql";
-import { changeDashboard, dashboardCommand } from "../../operator/dashboards.ts";
+import { type ParsedStatement, SQL_VERSION } from "@ringtide/sql";
+import {
+  changeDashboard,
+  dashboardCommand,
+  type SaveCommand,
+  upgradedDashboard,
+  upgradePanels,
+  versionedSave,
+} from "../../operator/dashboards.ts";
 import type { ConsoleCall, ConsoleRequest } from "../call.ts";
 import { parsePanel, runPanel } from "./panel.ts";
 import { resultUnits } from "./units.ts";
@@ -59,8 +75,9 @@ async function find(request: ConsoleRequest): Promise<ConsoleDashboard> {
 }
 
 /** Titles and statements reveal paths, so a viewer gets only the panels that they may run. */
-async function visiblePart(saved: SavedDashboard, request: ConsoleRequest): Promise<ConsoleDashboard | undefined> {
+async function visiblePart(stored: SavedDashboard, request: ConsoleRequest): Promise<ConsoleDashboard | undefined> {
   const { serving, principal } = request;
+  const { changes: _, ...saved } = upgradedDashboard(stored, serving.cluster.record.precision);
   const mayChange = serving.cluster.metaState.dashboards.mayChange(principal.name, saved);
   if (mayChange) return { ...saved, mayChange, hiddenPanels: 0 };
   const panels: Panel[] = [];
@@ -73,24 +90,49 @@ async function visiblePart(saved: SavedDashboard, request: ConsoleRequest): Prom
   return { ...saved, dashboard: { ...saved.dashboard, panels }, mayChange, hiddenPanels };
 }
 
-function statementOf({ sql }: Panel, { serving: { sessions }, principal }: ConsoleRequest): Promise<Statement> {
+function statementOf({ sql }: Panel, { serving: { sessions }, principal }: ConsoleRequest): Promise<ParsedStatement> {
   return parsePanel(sessions, sessions.requestSession({ session: 0, principal, zone: "UTC" }), sql);
 }
 
 async function save(request: ConsoleRequest): Promise<ConsoleDashboard> {
   const { serving, principal, body } = request;
   const { cluster, sessions } = serving;
-  const command = dashboardCommand("saveDashboard", cluster, body, principal);
-  const { id, dashboard, user, atMs } = command;
-  for (const [at, panel] of dashboard.panels.entries())
-    await statementOf(panel, request).catch((error: unknown) => {
-      throw new RingtideError("DASHBOARD_INVALID", `panel ${at + 1}: ${asRingtideError(error).message}`);
-    });
+  const { fields, isEarlier } = withoutSqlVersion(body);
+  const sent = dashboardCommand("saveDashboard", cluster, fields, principal);
+  // The file of an earlier release is stored as that release would have, and is then rewritten like any other dashboard.
+  const typed = isEarlier ? upgradePanels(sent.dashboard, cluster.record.precision).dashboard : sent.dashboard;
+  const dashboard = await parsedDashboard(typed, request);
+  const command: SaveCommand = isEarlier ? sent : await versionedSave(cluster, { ...sent, dashboard });
+  const { id, user, atMs, sqlVersion } = command;
   const audited = `save dashboard ${id} (${dashboard.name})`;
   const { revision } = await sessions.order(principal, audited, () => changeDashboard(cluster, command), []);
   // This node's state may be behind this revision, or already have another user's next one.
   const owner = cluster.metaState.dashboards.find(id)?.owner ?? user;
-  return { id, revision, owner, changedBy: user, changedMs: atMs, dashboard, mayChange: true, hiddenPanels: 0 };
+  const saved = { id, revision, owner, changedBy: user, changedMs: atMs, dashboard };
+  return { ...saved, ...(sqlVersion !== undefined && { sqlVersion }), mayChange: true, hiddenPanels: 0 };
+}
+
+/** Removes the version from an imported dashboard. `isEarlier` is true if a release up to 0.6.0 has exported it. */
+function withoutSqlVersion(body: JsonObject): { readonly fields: JsonObject; readonly isEarlier: boolean } {
+  if (!isObject(body["dashboard"])) return { fields: body, isEarlier: false };
+  const { sqlVersion = SQL_VERSION, ...dashboard } = body["dashboard"];
+  if (typeof sqlVersion === "number" && Number.isInteger(sqlVersion) && sqlVersion <= SQL_VERSION)
+    return { fields: { ...body, dashboard }, isEarlier: sqlVersion < SQL_VERSION };
+  const message = `sqlVersion must be an integer up to ${SQL_VERSION}: if a later release has exported the dashboard, upgrade this cluster`;
+  throw new RingtideError("DASHBOARD_INVALID", message);
+}
+
+/** Checks the statements. While a node of 0.6.0 may run them, their operators get the spaces that it needs. */
+async function parsedDashboard(dashboard: Dashboard, request: ConsoleRequest): Promise<Dashboard> {
+  const isMixed = !supports(request.serving.cluster.metaState, "sqlVersions");
+  const panels: Panel[] = [];
+  for (const [at, panel] of dashboard.panels.entries()) {
+    const { ambiguity } = await statementOf(panel, request).catch((error: unknown) => {
+      throw new RingtideError("DASHBOARD_INVALID", `panel ${at + 1}: ${asRingtideError(error).message}`);
+    });
+    panels.push(isMixed ? { ...panel, sql: ambiguity?.sql ?? panel.sql } : panel);
+  }
+  return checkedDashboard({ ...dashboard, panels });
 }
 
 async function remove({ serving: { cluster, sessions }, principal, body }: ConsoleRequest): Promise<void> {

@@ -8,6 +8,7 @@ import type { Session, SessionService } from "@ringtide/session";
 import { changesNothing } from "@ringtide/session";
 import { type ParsedStatement, parseTimestamp, type SelectStatement, type Statement } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
+import { upgradedPanelText } from "../../operator/dashboards.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { lastAsRows, unitOf } from "./columns.ts";
 import { resolveRange } from "./ranges.ts";
@@ -29,7 +30,8 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const { serving, principal, body } = request;
   const { sessions, cluster } = serving;
   const { precision } = cluster.record;
-  const { kind, sql } = checkedPanel({ title: "", kind: body["kind"], sql: body["sql"] }, "the panel");
+  const { kind, sql: sent } = checkedPanel({ title: "", kind: body["kind"], sql: body["sql"] }, "the panel");
+  const sql = upgradedPanelText(cluster, sent);
   const period = checkedRange(body["range"]);
   const { zone = "" } = body;
   if (typeof zone !== "string") throw new RingtideError("REQUEST_INVALID", "zone must be a string");
