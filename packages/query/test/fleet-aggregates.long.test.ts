@@ -82,6 +82,9 @@ it.each([
   "SELECT count(*) FROM root.g.** GROUP BY TAGS(host)",
   "SELECT count(-z), count(*) FROM root.g.** GROUP BY LEVEL = 1",
   BY_LEVEL,
+  `SELECT count(f0), last_value(t) ${FROM} WHERE f0 > 100 GROUP BY LEVEL = 3`,
+  `SELECT avg(f0 * 2) ${FROM} WHERE t != 'c' GROUP BY LEVEL = 1`,
+  `SELECT sum(f0 * length(t)) / count(f0), count(f0 * a) ${FROM} WHERE f0 > 0 GROUP BY LEVEL = 3`,
   `SELECT count(a + 1), sum(f0), last_value(upper(t)), max_value(abs(a)), avg(-nothing) ${FROM} GROUP BY LEVEL = 2`,
   `SELECT count(*), median(-f0), percentile(f0, 90) ${FROM} WHERE time != 3 GROUP BY LEVEL = 1`,
   `SELECT sum(difference(f0)) + 1 FROM root.g.cpu.dc:2.*, root.g.cpu.** GROUP BY ([-4, 12), 3ms, 2ms), LEVEL = 3 ORDER BY TIME DESC`,
@@ -118,9 +121,8 @@ it.each([
   [`SELECT avg(upper(t)) ${FROM} GROUP BY LEVEL = 1`, "SQL_SEMANTIC"],
   // Reading these by tag set or by device would change their results.
   [`SELECT avg(f0) ${FROM} GROUP BY TAGS(host, rack)`, "QUERY_TOO_LARGE"],
-  [`SELECT avg(f0 * a) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
   [`SELECT count(f0 IS NULL) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
-  [`SELECT avg(f0 * 2) ${FROM} WHERE f0 > 0 GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
+  [`SELECT avg(f0 * 2) ${FROM} WHERE root.g.cpu.f0 > 0 GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
   [`SELECT integral(f0) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
 ])("%s fails with %s", async (sql, code) => {
   await expect(resultOf(sql, LITTLE_BYTES)).rejects.toMatchObject({ code });

@@ -53,7 +53,7 @@ describe("the memory of a query", () => {
     expect((await cluster.rows("select s from root.g.*")).rows).toHaveLength(100);
     // Empty windows take no memory, so these overlap and all have points.
     const windows = "group by ([-999000, 1000), 1000000ms, 1ms)";
-    await expect(cluster.rows(`select sum(s) from root.g.* where s > 5 ${windows}`)).rejects.toMatchObject({
+    await expect(cluster.rows(`select sum(s) from root.g.* where root.g.*.s > 5 ${windows}`)).rejects.toMatchObject({
       code: "QUERY_TOO_LARGE",
     });
     expect(cluster.openStreams).toBe(0);

@@ -296,7 +296,9 @@ describe.skipIf(!hasChromium)("dashboards", () => {
   });
 
   it("show the hint for a misleading statement, with the statement to use instead", async () => {
-    const sql = "SELECT temperature FROM root.hall.* WHERE temperature > 160";
+    const sql = "SELECT kwh FROM root.other.meter WHERE state = 'on'";
+    const suggested = sql.replace("state", "locf(state)");
+    await execute(cluster, "INSERT INTO root.other.meter(time, state) VALUES (now() - 55s, 'on')");
     const readings = [8120, 8121, 0, 8123, 8124].map((kwh, at) => `(now() - ${50 - at}s, ${kwh})`);
     await execute(cluster, `INSERT INTO root.other.meter(time, kwh) VALUES ${readings.join(", ")}`);
     await create("hints", [
@@ -305,7 +307,7 @@ describe.skipIf(!hasChromium)("dashboards", () => {
       OVEN,
     ]);
     const page = await open("hints");
-    await panel(page, "Hot").getByText(`${sql} ALIGN BY DEVICE`, { exact: true }).waitFor();
+    await panel(page, "Hot").getByText(suggested, { exact: true }).waitFor();
     await panel(page, "Energy").getByText("root.other.meter.kwh at").waitFor();
     await inspect(page, "hints");
     expect(await page.getByText("May mislead").count()).toBe(2);
@@ -315,7 +317,7 @@ describe.skipIf(!hasChromium)("dashboards", () => {
     await page.goto(consoleUrl(cluster));
     await goTo(page, "SQL");
     await run(page, sql);
-    await page.getByText(`${sql} ALIGN BY DEVICE`, { exact: true }).waitFor();
+    await page.getByText(suggested, { exact: true }).waitFor();
   });
 
   it("mark aggregates of which only one has a silent sensor", async () => {

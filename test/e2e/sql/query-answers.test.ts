@@ -86,10 +86,12 @@ it("sum and avg are accurate to 1e-12 of the magnitudes on each node, before and
 });
 
 describe("a condition on several devices", () => {
-  it("must hold for all of them at the same time, or per device with ALIGN BY DEVICE", async () => {
+  it("tests each device, or with a full path all of them at the same time", async () => {
     await run("INSERT INTO root.w.d1(time, v) VALUES (1, 60), (2, 70), (3, 10)");
     await run("INSERT INTO root.w.d2(time, v) VALUES (2, 80), (4, 90)");
     for (const rows of await rowsEverywhere("SELECT count(v) FROM root.w.* WHERE v > 50"))
+      expect(rows).toEqual([[2n, 2n]]);
+    for (const rows of await rowsEverywhere("SELECT count(v) FROM root.w.* WHERE root.w.*.v > 50"))
       expect(rows).toEqual([[1n, 1n]]);
     for (const rows of await rowsEverywhere("SELECT count(v) FROM root.w.* WHERE v > 50 ALIGN BY DEVICE"))
       expect(rows).toEqual([

@@ -91,7 +91,7 @@ async function hasManySeries(
 ): Promise<boolean> {
   const { patterns, pathTags, groups, items } = findAgain(plan.source, run.cluster);
   const samples = await new Catalog(run).series(patterns, { groups, pathTags, range: NO_TIMES, onePerKind: true });
-  const columnsPerSeries = streaming.compute.items.length - items.length + 1;
+  const columnsPerSeries = Math.max(1, streaming.compute.items.length - items.length + 1);
   return run.received.series * columnsPerSeries > maxColumnsOf(plan, streaming, samples, run.options);
 }
 

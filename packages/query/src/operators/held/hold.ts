@@ -38,7 +38,7 @@ export function holdValues(
   for (const [input, column] of hasSeveralMatches(rows.columns) ? rows.columns.entries() : []) {
     if (outputs[input]?.holding === undefined) continue;
     columns[input] = { ...(columns[input] as RowColumn), pointsAt: columns.length };
-    columns.push(addedColumn(POINTS_OF_HELD_ITEM, column.type));
+    columns.push({ ...addedColumn(POINTS_OF_HELD_ITEM, column.type), match: column.match });
     outputs.push({ input, holding: undefined });
   }
   const seriesOf = (input: number, partitionOf: (slot: number) => string): ReportedSeries => ({
