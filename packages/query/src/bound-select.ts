@@ -15,6 +15,7 @@ import {
 import type { Predicate } from "./predicate.ts";
 import { ALL_TIMES, intersectRanges } from "./ranges.ts";
 import type { TimeShift } from "./time-shift.ts";
+import type { WindowSpec } from "./window-spec.ts";
 
 /** Its `where` lacks the bounds of the time and the condition on tags, which are `parameters`. */
 export interface BoundSelect extends SelectClauses {
@@ -49,6 +50,8 @@ export interface SelectParameters {
   readonly lastPoint?: bigint | undefined;
   /** The range that `rate` divides by if WHERE has no lower bound. */
   readonly rateRange?: TimeRange | undefined;
+  /** The earlier windows in which FILL searches for values, in place of `timeWindows`. */
+  readonly windows?: WindowSpec | undefined;
 }
 
 export interface SeriesInput {

@@ -5,6 +5,7 @@ import type {
   Call,
   Expression,
   FillItem,
+  GroupByClock,
   Holding,
   RowPick,
   RowWindows,
@@ -98,6 +99,8 @@ export interface Source {
   /** See `BoundSelect`. */
   readonly keepsMissing?: true;
   readonly held?: HeldAggregation;
+  /** See `Fragment`. */
+  readonly onlyLastBefore?: bigint;
   /** The paths of FROM, if the columns of relative names need their `Match`. */
   readonly matchedPaths?: readonly string[] | undefined;
   /** Takes the place of `predicate` if the coordinator tests each match. */
@@ -429,8 +432,21 @@ export interface FillStep {
   readonly descending: boolean;
   /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
   readonly windowSteps: readonly Step[] | undefined;
+  readonly lookBack?: LookBack | undefined;
   /** If true, a column that a constant fills no longer counts as missing. */
   readonly definesMissing: boolean;
+}
+
+/** Where FILL(previous) searches for the values from before the range of WHERE. */
+export interface LookBack {
+  readonly select: BoundSelect;
+  /** By `RowColumn.item`, including the hidden ones. */
+  readonly items: readonly Expression[];
+  /** The keys of the partitions, if these are tag sets. */
+  readonly keys: readonly string[];
+  readonly clock: GroupByClock | undefined;
+  /** The earlier times that the rest of WHERE allows. */
+  readonly range: TimeRange;
 }
 
 /** Keeps the partitions [offset, offset + limit). */

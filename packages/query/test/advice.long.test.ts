@@ -97,10 +97,6 @@ it.each<[string, readonly number[]]>([
   [`SELECT sum(non_negative_difference(glitched)) ${A}`, [4]],
   [`SELECT sum(non_negative_difference(restarted)), sum(non_negative_difference(valve)) ${A}`, [7, 4]],
   [`SELECT avg(pressure) ${A} ${RANGE} GROUP BY time(20ms)`, [1.4, 1, 1, 3, 5]],
-  [`SELECT avg(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 3, 5]],
-  [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 5, 5]],
-  [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous) ALIGN BY TAGS()`, [1, 1, 5, 5]],
-  [`SELECT volts, amps ${A} ${LATER} FILL(previous)`, [100, 2, 200, 2]],
   [`SELECT sum(parts) ${EAST} WHERE state = 'running' GROUP BY LEVEL = 1`, [10]],
 ])("the advised statement gives the truth: %s", async (sql, truth) => {
   const { hints } = await ask(sql);
@@ -123,7 +119,10 @@ it.each<[string, readonly (number | null)[]]>([
   [`SELECT sum(non_negative_difference(kwh)) ${ALL} ALIGN BY TAGS()`, [333]],
   [`SELECT sum(non_negative_difference(kwh)) ${EAST} ALIGN BY TAGS()`, [33]],
   [`SELECT sum(difference(kwh)) ${ALL} ALIGN BY TAGS()`, [333]],
-])("a statement over several devices gives the truth without a hint: %s", async (sql, truth) => {
+  [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous)`, [1, 1, 5, 5]],
+  [`SELECT last(pressure) ${A} ${LATER} GROUP BY time(20ms) FILL(previous) ALIGN BY TAGS()`, [1, 1, 5, 5]],
+  [`SELECT volts, amps ${A} ${LATER} FILL(previous)`, [100, 2, 200, 2]],
+])("the obvious statement gives the truth without a hint: %s", async (sql, truth) => {
   expect(await ask(sql)).toEqual({ numbers: truth, hints: [] });
 });
 
@@ -148,12 +147,6 @@ it.each<[sql: string, advice: string, followed: string, truth: readonly number[]
     "use increase(restarted)",
     `SELECT increase(restarted) ${A}`,
     [7],
-  ],
-  [
-    `SELECT min(amps) ${A} ${LATER} GROUP BY time(50ms) FILL(previous) ALIGN BY TAGS()`,
-    "start the range earlier",
-    `SELECT min(amps) ${A} ${RANGE} GROUP BY time(50ms) FILL(previous) ALIGN BY TAGS()`,
-    [1, 2],
   ],
 ])("a hint advises in words if no edit is certain to be right: %s", async (sql, advice, followed, truth) => {
   const { hints } = await ask(sql);

@@ -140,11 +140,6 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
   "root.hall.d.flow has points at irregular times": [
     "SELECT {avg|time_weighted_avg}(flow) FROM root.hall.d GROUP BY time(8h, 6h)",
   ],
-  "has a value before the time range": [
-    `SELECT {power, state|locf(power), locf(state)} ${A} ${LATER} FILL(previous)`,
-    `SELECT {avg|time_weighted_avg}(pressure) ${A} ${LATER} GROUP BY time(100ms) FILL(previous) ORDER BY TIME DESC`,
-    `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${LATER} GROUP BY time(100ms) FILL(previous) ALIGN BY TAGS(name)`,
-  ],
 };
 
 describe.each(Object.entries(HINTS))("%s", (reason, statements) => {
@@ -156,12 +151,12 @@ describe.each(Object.entries(HINTS))("%s", (reason, statements) => {
   });
 });
 
-it.each([
-  [`SELECT non_negative_derivative(kwh, 1s) ${A}`, "use increase(kwh) or rate(kwh)"],
-  [`SELECT first_value(state) ${A} ${LATER} GROUP BY time(100ms) FILL(previous)`, "start the range earlier"],
-])("gives advice if no function can be substituted: %s", async (sql, advice) => {
-  expect((await ask(sql)).notes).toEqual([expect.stringContaining(advice)]);
-});
+it.each([[`SELECT non_negative_derivative(kwh, 1s) ${A}`, "use increase(kwh) or rate(kwh)"]])(
+  "gives advice if no function can be substituted: %s",
+  async (sql, advice) => {
+    expect((await ask(sql)).notes).toEqual([expect.stringContaining(advice)]);
+  },
+);
 
 it.each([
   `SELECT power ${A} WHERE power > 1000`,
@@ -179,7 +174,6 @@ it.each([
   `SELECT sum(non_negative_difference(kwh, 'ignoreDecreases'='true')) ${A}`,
   `SELECT power, amps ${A} ${LATER} FILL(previous)`,
   `SELECT power, state ${A} FILL(previous)`,
-  `SELECT power, state ${A} ${LATER} FILL(previous, 5ms)`,
 ])("an ordinary query has no hint and makes no further request: %s", async (sql) => {
   expect(await ask(sql)).toEqual({ notes: [], extraRequests: 0 });
 });

@@ -26,6 +26,7 @@ export function treeOf({ keys, descending }: Order, { byTags, ...parts }: Parts)
     groupBy: undefined,
     groupByLevels: undefined,
     fill: [],
+    fillsWithinRange: true,
     alignByDevice: false,
     descending,
     limit: undefined,

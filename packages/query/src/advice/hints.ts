@@ -16,25 +16,14 @@ import {
   type PathText,
   type SelectStatement,
   seriesIn,
-  singleTime,
 } from "@ringtide/sql";
-import {
-  type Column,
-  type ColumnBatch,
-  columnAt,
-  isPresent,
-  MIN_TIME,
-  timeAt,
-  typeName,
-  valueAt,
-} from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, isPresent, timeAt, valueAt } from "@ringtide/tsfile";
 import type { Binder } from "../bind/binder.ts";
 import { holdsValues, outlineOf } from "../bind/clauses.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
 import { type PlanRows, runPlan } from "../coordinator/execute.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
-import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
@@ -138,8 +127,8 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   const hasCounters = items.some((item) => counterCallsIn(item).length > 0);
   // With a filter, an empty window does not show that points are missing.
   const means = hasWindows && tested.length === 0 ? expressionsOf(select).flatMap(callsIn).filter(isMean) : [];
-  const fillsPrevious = tested.length === 0 && fill.some(({ method }) => method === "previous");
-  if (filters.length + operands.length + means.length === 0 && !hasCounters && !fillsPrevious) return undefined;
+  const fillsPrevious = fill.some(({ method }) => method === "previous");
+  if (filters.length + operands.length + means.length === 0 && !hasCounters) return undefined;
   return { filters, operands, hasCounters, means, fillsPrevious, heldNames: [] };
 }
 
@@ -191,7 +180,6 @@ async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Pro
   let hint =
     empty.size === 0 ? await hintOnStateFilter(inspection, suspects.filters, timeConditionOf(inspection)) : undefined;
   if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
-  if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
   return optionalHint(hint);
 }
@@ -299,53 +287,6 @@ function isGrowth({ function: name, inputs: [inner] }: Call): boolean {
   if (inner?.kind !== "call" || inner.inputs[0]?.kind !== "series") return false;
   if (name === "sum") return inner.function === "non_negative_difference";
   return name === "non_negative_difference" && ["last_value", "max_value"].includes(inner.function);
-}
-
-async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
-  const { select, plan, preview, probes } = inspection;
-  const { from } = plan.source.range;
-  if (
-    from === MIN_TIME ||
-    singleTime(select.where) !== undefined ||
-    select.items.some(({ expression }) => joinsRows(expression))
-  )
-    return undefined;
-  // Such a rule leaves nulls only before the first value.
-  const isFilled = ({ type }: RowColumn): boolean => {
-    const rule =
-      select.fill.find((item) => item.type === typeName(type)) ?? select.fill.find((item) => item.type === "ALL");
-    return rule?.method === "previous" && rule.before === undefined;
-  };
-  for (const { scope, name } of seriesWithNulls(inspection, isFilled)) {
-    const earlier = sampleOf(
-      scope,
-      [callOf("locf", [seriesNamed(name)])],
-      withinRange(undefined, { from: from - 1n, to: from - 1n }),
-    );
-    if (!(await probes.some(earlier, ({ rows }) => rows > 0))) continue;
-    // `locf` would override the rule of a column that is filled in another way.
-    const advice = preview.columns.filter(isValueColumn).every(isFilled) ? await adviceOnFill(inspection) : undefined;
-    return `${name} has a value before the time range, which FILL does not read. ${advice ?? "To include it, start the range earlier"}`;
-  }
-  return undefined;
-}
-
-async function adviceOnFill({ select, suspects, probes }: Inspection): Promise<string | undefined> {
-  const items = valueItemsOf(select);
-  if (items.flatMap(operandsIn).every((operand) => operand.kind === "call" && isMean(operand))) {
-    const text = await probes.suggestValid(
-      select,
-      suspects.means.flatMap((call) => replaced(call, "time_weighted_avg")),
-    );
-    return text && `If a value holds until the next one, write: ${text}`;
-  }
-  // FILL repeats the result of an expression, which differs from computing it from held values.
-  const isLatest = (item: Expression): boolean =>
-    item.kind === "series" ||
-    (item.kind === "call" && item.function === "last_value" && item.inputs[0]?.kind === "series");
-  if (!items.every(isLatest)) return undefined;
-  const text = await probes.suggestValid(select, items.flatMap(measurementsIn).map(withLocf));
-  return text && `To start with it, write: ${text}`;
 }
 
 async function hintOnMean(inspection: Inspection): Promise<string | undefined> {

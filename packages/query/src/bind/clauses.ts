@@ -60,6 +60,7 @@ function boundOf(
     groupByRows: statement.groupByRows,
     having: statement.having,
     fill: statement.fill,
+    fillsWithinRange: statement.fillsWithinRange,
     withoutNull: statement.withoutNull,
     orderBy: statement.orderBy,
     descending: statement.descending,

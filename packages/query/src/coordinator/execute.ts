@@ -235,7 +235,11 @@ function fragmentFor(
   };
 }
 
-function heldPartOf({ source: { held, items }, steps }: RowsPlan): Partial<FragmentRequest> | undefined {
+function heldPartOf({
+  source: { held, items, onlyLastBefore },
+  steps,
+}: RowsPlan): Partial<FragmentRequest> | undefined {
+  if (onlyLastBefore !== undefined) return { onlyLastBefore };
   const hold = steps.find((step) => step.kind === "hold");
   if (hold === undefined) return held && { held };
   const { range, now } = hold.timeline;

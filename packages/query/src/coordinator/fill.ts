@@ -19,6 +19,7 @@ import {
   type ColumnFill,
   type FillOptions,
   fillRows,
+  fillRowsFromEarlier,
   ruleFor,
   type Side,
   type ValuesOutside,
@@ -31,15 +32,13 @@ import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
 import { findAgain } from "../plan/select.ts";
 import { windowRows } from "../plan/series.ts";
 import { ALL_TIMES, earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
+import { EarlierValues, WINDOW_BYTES } from "./earlier-values.ts";
 import { QueryRun } from "./reply.ts";
 
-/** An upper estimate of the memory for one window of one series. */
-const WINDOW_BYTES = 288;
-
-/** Applies FILL to the result rows. With GROUP BY, values may also come from windows outside the range. */
+/** Applies FILL to the result rows. Values may also come from outside the range. */
 export function fillResult(
   { columns, batches }: Rows,
-  { items, unfilled, descending, windowSteps, definesMissing }: FillStep,
+  { items, unfilled, descending, windowSteps, lookBack, definesMissing }: FillStep,
   { query, source, budget, pacer }: StepContext & { readonly query: QueryRun },
   runPlan: RunPlan,
 ): Rows {
@@ -52,10 +51,13 @@ export function fillResult(
     rules: fills,
     outside: valuesOutside(query, source, filled, runPlan),
   };
-  const types = columns.map(({ type }) => type);
+  const options = { ...how, types: columns.map(({ type }) => type), descending, budget, pacer };
+  const before = lookBack && new EarlierValues(query, lookBack, filled, runPlan);
   return {
     columns: definesMissing ? withConstantsDefined(columns, fills) : columns,
-    batches: fillRows(batches, { ...how, types, descending, budget, pacer }),
+    batches: before
+      ? fillRowsFromEarlier(batches, options, (wanted) => before.find(wanted))
+      : fillRows(batches, options),
   };
 }
 

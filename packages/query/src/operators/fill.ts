@@ -24,7 +24,15 @@ import { batchBytes } from "../columns.ts";
 import type { FillRule } from "../fill-rule.ts";
 import { dateOf } from "../functions/value-text.ts";
 import type { RowColumn, Rows } from "../model.ts";
-import { mapBatches, type PartitionedBatch, partitioned, segmentsOf, startOf, withColumns } from "../partitions.ts";
+import {
+  isPartitioned,
+  mapBatches,
+  type PartitionedBatch,
+  partitioned,
+  segmentsOf,
+  startOf,
+  withColumns,
+} from "../partitions.ts";
 
 /** Returns the rule for this type, or else the rule for its stored type, or else the rule for all types. */
 export function ruleFor<Rule extends Pick<ColumnFill, "type">>(
@@ -94,6 +102,85 @@ async function* fillFromRows(batches: AsyncIterable<ColumnBatch>, options: FillO
 }
 
 type Points = readonly (Point | undefined)[];
+
+/** Takes the wanted columns of some partitions, and finds the last point of each before the range. */
+type FindEarlier = (wanted: ReadonlyMap<string, readonly boolean[]>) => Promise<ReadonlyMap<string, Points>>;
+
+/** The partitions of one search, and the rows that are buffered to collect them. */
+const MAX_SEARCHED_PARTITIONS = 1024;
+const MAX_READ_AHEAD_BYTES = 8 << 20;
+
+/** Like `fillRows`, but the methods that repeat a value start with one from before the range. */
+export function fillRowsFromEarlier(
+  batches: AsyncGenerator<ColumnBatch>,
+  options: FillOptions,
+  find: FindEarlier,
+): AsyncGenerator<ColumnBatch> {
+  const found = new Map<string, Points>();
+  const outside = (partition: string): ValuesOutside => {
+    return (side) => {
+      if (side === "after") return Promise.resolve([]);
+      const points = found.get(partition) ?? [];
+      found.delete(partition);
+      return Promise.resolve(points);
+    };
+  };
+  const rules = options.rules.map((rule) => (rule?.method === "linear" ? undefined : rule));
+  return fillRows(findAhead(batches, { ...options, rules }, find, found), { ...options, outside });
+}
+
+/**
+ * Returns the same rows, and adds the earlier points of each partition to `found` before `fillRows` asks for them.
+ * It reads ahead, so that one search serves many partitions.
+ */
+async function* findAhead(
+  batches: AsyncIterable<ColumnBatch>,
+  options: FillOptions,
+  find: FindEarlier,
+  found: Map<string, Points>,
+): AsyncGenerator<ColumnBatch> {
+  const { budget, descending } = options;
+  const maxBytes = Math.min(MAX_READ_AHEAD_BYTES, budget.maxBytes / 8);
+  const wanted = new Map<string, readonly boolean[]>();
+  const buffered: ColumnBatch[] = [];
+  let bytes = 0;
+  /** The last partition so far. With descending rows, its earliest row may be yet to come. */
+  let open: string | undefined;
+  const search = async (pending: string | undefined): Promise<readonly ColumnBatch[]> => {
+    const complete = Array.from(wanted).filter(([partition]) => partition !== pending);
+    for (const [partition] of complete) wanted.delete(partition);
+    for (let from = 0; from < complete.length; from += MAX_SEARCHED_PARTITIONS) {
+      const some = new Map(complete.slice(from, from + MAX_SEARCHED_PARTITIONS));
+      for (const [partition, points] of await find(some)) found.set(partition, points);
+    }
+    budget.release(bytes);
+    bytes = 0;
+    return buffered.splice(0);
+  };
+  for await (const input of batches) {
+    if (input.rows === 0) continue;
+    const batch = partitioned(input);
+    for (const [at, partition] of batch.partitions.entries()) {
+      if (partition === open && !descending) continue;
+      open = partition;
+      const row = descending ? (batch.ends[at] as number) - 1 : startOf(batch, at);
+      const columns = columnsToLookUp(batch, row, "before", options);
+      if (columns.includes(true)) wanted.set(partition, columns);
+      else wanted.delete(partition);
+    }
+    const pending = descending ? open : undefined;
+    const count = wanted.size - Number(pending !== undefined && wanted.has(pending));
+    buffered.push(batch);
+    const size = batchBytes(batch);
+    if (count === 0 || count >= MAX_SEARCHED_PARTITIONS || bytes + size > maxBytes || !isPartitioned(input))
+      yield* await search(pending);
+    else {
+      budget.reserve(size);
+      bytes += size;
+    }
+  }
+  yield* await search(undefined);
+}
 
 /** `behind` and `ahead` have the nearest points in the rows that precede and follow the batch. */
 function fillBatch(

@@ -1,20 +1,26 @@
 import { nameOfNode, TICKS_PER_MS } from "@ringtide/common";
 import {
   type CalendarOptions,
+  callsIn,
   type Duration,
   type Expression,
+  expressionsOf,
   type FillItem,
+  isAggregate,
+  isChoice,
+  isGroupKey,
   monthAdder,
   type OrderItem,
   type SelectItem,
 } from "@ringtide/sql";
-import { SeriesType } from "@ringtide/tsfile";
-import type { QueryOptions, ResultSet } from "../api.ts";
-import type { BoundSelect } from "../bound-select.ts";
+import { MIN_TIME, SeriesType } from "@ringtide/tsfile";
+import { OWN_RULES, type QueryOptions, type ResultSet } from "../api.ts";
+import { type BoundSelect, withParameters } from "../bound-select.ts";
 import {
   type FillStep,
   type LimitPartitionsStep,
   type LimitStep,
+  type LookBack,
   type PartitionKey,
   type PlannedColumn,
   type PlannedKey,
@@ -24,11 +30,14 @@ import {
 import type { ColumnFill } from "../operators/fill.ts";
 import type { PlannedItems } from "./items.ts";
 import { keyNamedBy } from "./keys.ts";
+import { rangeOf } from "./range.ts";
 
 /** The columns that WITHOUT NULL and ORDER BY refer to. */
 export interface RowClauses {
   readonly nullColumns: readonly PlannedColumn[] | undefined;
   readonly keys: readonly PlannedKey[];
+  /** The selected items, and the hidden ones that these clauses have added. */
+  readonly items: readonly Expression[];
 }
 
 /** Resolves the items that the clauses refer to, and adds those that are not selected to `items` as hidden ones. */
@@ -48,6 +57,7 @@ export function rowClauses(select: BoundSelect, items: PlannedItems): RowClauses
   return {
     nullColumns: columns.length === 0 ? undefined : columns,
     keys: orderBy.map((item) => ({ by: byOf(item), descending: item.descending, nullsFirst: item.nullsFirst })),
+    items: items.expressions,
   };
 }
 
@@ -144,6 +154,30 @@ export function isCount(expression: Expression | undefined): boolean {
 
 export function limited(offset: number, limit: number | undefined): readonly LimitStep[] {
   return offset === 0 && limit === undefined ? [] : [{ kind: "limit", offset, limit }];
+}
+
+/** Returns how FILL(previous) searches before the range of WHERE, if it does. `keys` are those of the partitions it fills. */
+export function lookBackOf(
+  select: BoundSelect,
+  { items }: RowClauses,
+  keys: readonly string[],
+  { now, rules = OWN_RULES }: QueryOptions,
+): LookBack | undefined {
+  const { fill, parameters, timeWindows, input } = select;
+  const start = parameters.range?.from ?? MIN_TIME;
+  if (start === MIN_TIME || !fill.some(({ method }) => method === "previous" || method === "untilLast"))
+    return undefined;
+  if (rules.fillsFromOutside !== "always" || select.fillsWithinRange === true) return undefined;
+  if (input.of !== "series" || input.rowMarker !== undefined || select.groupByRows !== undefined) return undefined;
+  if (timeWindows === undefined ? select.isSingleTime : timeWindows.kind !== "clock") return undefined;
+  // These would give other values over another range.
+  const calls = expressionsOf(select).flatMap(callsIn);
+  if (calls.some((call) => isChoice(call.function) || call.function === "integral" || isGroupKey(call)))
+    return undefined;
+  if (timeWindows === undefined && calls.some((call) => isAggregate(call.function))) return undefined;
+  const { from } = rangeOf(withParameters(select, { range: undefined }), now);
+  const clock = timeWindows?.kind === "clock" ? timeWindows : undefined;
+  return { select, items, keys, clock, range: { from, to: start - 1n } };
 }
 
 const DAY_MS = 86_400_000n;

@@ -62,6 +62,10 @@ export class PlannedItems {
     this.#items = items.map((item) => ({ ...item, isHidden: false }));
   }
 
+  get expressions(): readonly Expression[] {
+    return this.#items.map(({ expression }) => expression);
+  }
+
   /**
    * Returns the index of the item with this expression, adding a hidden item if there is none. The item's columns
    * have this index in `RowColumn.item`. An item has several columns if its paths match several series.

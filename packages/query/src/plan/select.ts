@@ -187,6 +187,7 @@ function timesOf(
   where: TimeRange,
   options: WindowOptions,
 ): Pick<Source, "range" | "windows" | "grid"> {
+  if (parameters.windows !== undefined) return { range: where, windows: parameters.windows, grid: undefined };
   if (timeWindows?.kind !== "clock") {
     const grid = timeWindows && rangeWindowsOf(timeWindows, parameters, options);
     return { range: where, windows: grid?.spec, grid };
@@ -196,7 +197,6 @@ function timesOf(
   const from = range.from === MIN_TIME ? parameters.firstPoint : range.from;
   // A plan needs a window even if there are no rows. The binder has then set the limit to 0.
   const covered = from === undefined || isEmptyRange(range) ? { from: now, to: now } : { from, to: range.to };
-  // Without a grid, FILL does not look outside the range.
   return { range, windows: clockWindows(timeWindows, covered, options).spec, grid: undefined };
 }
 

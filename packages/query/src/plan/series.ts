@@ -17,6 +17,7 @@ import {
   isCount,
   itemsWhere,
   limited,
+  lookBackOf,
   maxRowsOf,
   resultOperation,
 } from "./clauses.ts";
@@ -65,6 +66,7 @@ export function seriesPlan(written: BoundSelect, context: PlanContext): Plan {
         unfilled: itemsWhere(select.items, isCount),
         descending,
         windowSteps: windowStepsOf(values),
+        lookBack: held ? undefined : lookBackOf(select, values.clauses, [], context.options),
         definesMissing: false,
       },
       keyItems: [],

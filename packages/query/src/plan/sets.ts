@@ -44,6 +44,7 @@ import {
   clauseSteps,
   isCount,
   itemsWhere,
+  lookBackOf,
   maxRowsOf,
   type RowClauses,
   resultOperation,
@@ -78,6 +79,7 @@ export function setClockRange(select: BoundSelect, now: bigint): TimeRange {
 
 export function setWindowsOf(select: BoundSelect, options: QueryOptions): SetWindows {
   const { timeWindows, parameters, input } = select;
+  if (parameters.windows !== undefined) return { windows: parameters.windows, range: ALL_TIMES };
   if (timeWindows?.kind !== "clock")
     return { windows: timeWindows && rangeWindowsOf(timeWindows, parameters, options).spec, range: ALL_TIMES };
   const range = setClockRange(select, options.now);
@@ -360,6 +362,8 @@ class SetPlanner {
     const unfilled = itemsWhere(select.items, (expression) => isTag(expression) || isCount(expression));
     // The first hidden item is the row's time.
     if (this.#rowTime !== undefined) unfilled.push(select.items.length);
+    const keys = this.#interleavesLast ? [...this.#keys, PATH_TAG] : this.#keys;
+    const lookBack = this.#held ? undefined : lookBackOf(select, this.#clauses, keys, this.#context.options);
     const arrangement: Step[] = [];
     const slimit = select.setRules.countsEmptySets === true ? undefined : this.#slimit(undefined);
     if (this.#interleavesLast) {
@@ -370,8 +374,8 @@ class SetPlanner {
     if (sorts) arrangement.push({ kind: "setNotes", select });
     return {
       slimit: this.#interleavesLast ? undefined : slimit,
-      // Values come from the preceding rows, whatever their direction, and never from outside the range.
-      fill: { unfilled, descending: false, windowSteps: undefined, definesMissing: true },
+      // Values come from the preceding rows, whatever their direction.
+      fill: { unfilled, descending: false, windowSteps: undefined, lookBack, definesMissing: true },
       keyItems: [],
       arrangement,
       sortKeys: this.#sortKeys,

@@ -77,7 +77,7 @@ export class ClockGrid implements RowGrid {
     return {
       ...rest,
       groupBy: undefined,
-      where: whereWithin(select, range),
+      ...within(select, range),
       ...(select.groupBy && { groupByClock }),
       ...(subquery && { subquery: { select: this.selectOver(subquery.select, range) } }),
     };
@@ -125,7 +125,7 @@ class StepGrid implements RowGrid {
     const groupBy = select.groupBy && { ...select.groupBy, start, end, origin: this.#origin };
     if (groupBy !== undefined && !isCutOff) return { ...select, groupBy };
     const subquery = select.subquery && { select: this.selectOver(select.subquery.select, range, true) };
-    return { ...select, groupBy, where: whereWithin(select, range), ...(subquery && { subquery }) };
+    return { ...select, groupBy, ...within(select, range), ...(subquery && { subquery }) };
   }
 
   /** Returns the number of the first window that contains `time` or later ticks. */
@@ -140,9 +140,14 @@ class StepGrid implements RowGrid {
   }
 }
 
-function whereWithin({ where, subquery }: SelectStatement, { start, end }: RunRange): Expression | undefined {
-  if (subquery !== undefined && hasNoTime(subquery.select)) return where;
-  return callOf("and", [timeIs(">=", start), timeIs("<", end), ...(where ? [where] : [])]);
+/** FILL must not search before the range, because `LookBack` does, and knows when to give up and what has expired. */
+function within(
+  { where, subquery }: SelectStatement,
+  { start, end }: RunRange,
+): Pick<SelectStatement, "where" | "fillsWithinRange"> {
+  if (subquery !== undefined && hasNoTime(subquery.select)) return { where };
+  const bounds = [timeIs(">=", start), timeIs("<", end)];
+  return { where: callOf("and", where === undefined ? bounds : [...bounds, where]), fillsWithinRange: true };
 }
 
 export function timeIs(comparison: ">=" | "<", time: bigint): Expression {

@@ -233,6 +233,8 @@ export interface SelectClauses {
   /** A boolean filter on the aggregated rows. */
   readonly having?: Expression | undefined;
   readonly fill: readonly FillItem[];
+  /** FILL takes no value from before the range of WHERE. Only callers that build or bound the tree set it. */
+  readonly fillsWithinRange?: true | undefined;
   readonly withoutNull?: WithoutNull | undefined;
   readonly orderBy?: readonly OrderItem[] | undefined;
   /** SLIMIT and SOFFSET, which limit the columns of the result. */
