@@ -21,6 +21,8 @@ type RunPlan = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
 const GROWTH = 8n;
 /** A request reads the same range for all its columns, so their distances from the range differ by at most this factor. */
 const MAX_DISTANCE_RATIO = 4n;
+/** A search that has to go back more than a year reads all remaining statistics at once. */
+const MAX_PARTIAL_MS = 365n * 86_400_000n;
 const MAX_WINDOWS_PER_REQUEST = 2048;
 /** An upper estimate of the memory for one window of one series. */
 export const WINDOW_BYTES = 288;
@@ -97,13 +99,7 @@ export class EarlierValues {
   async #skipToLastPoints(searches: readonly Search[]): Promise<void> {
     const range = this.#rangeOf(searches, ({ floor }) => floor);
     const items = this.#itemsOf(searches);
-    if (!this.#plans.readsLastPoints(items)) {
-      // This reads statistics, and those of the whole history only if the recent past has no point.
-      const recent = { from: later(range.from, range.to - GROWTH * GROWTH * this.#unitTicks), to: range.to };
-      const missing = await this.#skipToLastTimes(searches, recent, false);
-      if (missing.length > 0) await this.#skipToLastTimes(missing, range, false);
-      return;
-    }
+    if (!this.#plans.readsLastPoints(items)) return await this.#skipByStatistics(searches, range);
     const partitions = partitionsOf(searches);
     const points = await this.#read((context) => this.#plans.lastPoints(items, partitions, range, context), keyOf);
     for (const search of searches) {
@@ -113,6 +109,16 @@ export class EarlierValues {
       if (!this.#plans.isLastPoint(column.item)) continue;
       const point = own?.get(seriesOf(column)[0] as string);
       if (point !== undefined) this.#complete(search, { time: this.#windowAt(point.time).from, value: point.value });
+    }
+  }
+
+  /** Asks for `max_time` in a growing part of the range, because it reads the statistics of all blocks there. */
+  async #skipByStatistics(searches: readonly Search[], range: TimeRange): Promise<void> {
+    const maxTicks = MAX_PARTIAL_MS * TICKS_PER_MS[this.#query.options.precision];
+    let missing = searches;
+    for (let ticks = this.#unitTicks * GROWTH ** 2n; missing.length > 0; ticks *= GROWTH ** 2n) {
+      const from = ticks > maxTicks ? range.from : later(range.from, range.to - ticks);
+      missing = await this.#skipToLastTimes(missing, { from, to: range.to }, false);
     }
   }
 

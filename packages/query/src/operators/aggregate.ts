@@ -187,6 +187,7 @@ function windowingOf(
       budget,
       skipsEmptyRows,
       partitionKeys,
+      isOneGroup: partitionKeys === 0 && keys.length === 0 && !isSparse,
       interrupt: countsRuns ? accumulators.interrupt.bind(accumulators) : undefined,
     });
   const links = windows !== undefined && calls.some(({ name }) => spansWindows(name)) && grid.isAdjacent;

@@ -123,6 +123,8 @@ interface ValueGroupOptions extends GroupOptions {
   readonly skipsEmptyRows: boolean;
   /** See `AggregateStep`. */
   readonly partitionKeys: number | undefined;
+  /** Set if all rows form one group in each window. It then has a result row even without input. */
+  readonly isOneGroup: boolean;
   /** Set if an aggregate must know where the rows of another group or device lie between those of a cell. */
   readonly interrupt: ((cell: number) => void) | undefined;
 }
@@ -209,21 +211,27 @@ export class ValueGroups implements Windowing {
   }
 
   *end(): CellSteps {
+    const { isOneGroup, grid } = this.#options;
+    if (isOneGroup && this.#windows.size === 0 && grid.count > 0) this.#addGroup(0);
     yield* this.#completePartition();
     yield* this.#takeComplete();
   }
 
   #cellOf(window: number, batch: PartitionedBatch): number {
-    const { id, values } = this.#keys;
-    const groups = this.#windows.get(window) ?? new Map<Key | null, Group>();
-    const known = groups.get(id);
+    const known = this.#windows.get(window)?.get(this.#keys.id);
     const { interrupt } = this.#options;
     if (known !== undefined && interrupt !== undefined && known.period !== this.#period) {
       this.#runs.flush(this.#store, batch);
       interrupt(known.cell);
       known.period = this.#period;
     }
-    if (known !== undefined) return known.cell;
+    return known?.cell ?? this.#addGroup(window);
+  }
+
+  /** Returns the cell of a new group with the current keys. */
+  #addGroup(window: number): number {
+    const { id, values } = this.#keys;
+    const groups = this.#windows.get(window) ?? new Map<Key | null, Group>();
     let bytes = GROUP_BYTES + (groups.size === 0 ? WINDOW_BYTES : 0);
     // A text is in the values and in the id, with up to two bytes per character.
     for (const value of values) bytes += KEY_BYTES + (typeof value === "string" ? 4 * value.length : 0);
