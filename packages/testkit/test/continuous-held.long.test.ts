@@ -143,8 +143,8 @@ describe("WITH LOCAL TIME", () => {
       ["", "max(kwh)", "time(2h) FILL(previous)"],
       ["", "rate(kwh)", "time(interval '1 day', 6h)"],
     ] as const;
-    const text = ([, item, windows]: readonly string[], name: string) =>
-      `SELECT ${item} INTO root.${name}.m(v) FROM root.hall.line:a.m2 GROUP BY ${windows}`;
+    const text = ([, item, windows]: readonly string[], name: string, where = "") =>
+      `SELECT ${item} INTO root.${name}.m(v) FROM root.hall.line:a.m2 ${where} GROUP BY ${windows}`;
     for (const [i, query] of queries.entries())
       await at.sql(`CREATE CQ q${i} ${query[0]} WITH LOCAL TIME BEGIN ${text(query, `q${i}`)} END`);
     await at.sql(
@@ -155,7 +155,7 @@ describe("WITH LOCAL TIME", () => {
     await at.switchOffUntil(end + DAY);
     const range = `time >= ${end - DAY} AND time < ${end + 12 * HOUR}`;
     for (const [i, query] of queries.entries()) {
-      await at.sql(text(query, `whole${i}`));
+      await at.sql(text(query, `whole${i}`, "WHERE time <= now()"));
       expect.soft(await at.stored(`q${i}`, range), query[2]).toEqual(await at.stored(`whole${i}`, range));
     }
     // Without the clause, windows remain elapsed time.

@@ -45,7 +45,7 @@ it("continuous queries end up with the true consumption, although readings come 
   const stored = async (name: string) =>
     numbersOf(await rows(`SELECT ** FROM root.${name} WHERE time >= ${START_MS} AND time < ${END_MS}`));
   for (const [name, text] of Object.entries(queries)) {
-    await sql(text.replace("NAME", `whole_${name}`));
+    await sql(text.replace("NAME", `whole_${name}`).replace("GROUP BY", "WHERE time <= now() GROUP BY"));
     const whole = await stored(`whole_${name}`);
     expect(await stored(name), name).toEqual(whole.map((value) => expect.closeTo(value, 6)));
   }
