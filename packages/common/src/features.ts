@@ -30,6 +30,8 @@ const FEATURES = {
   fragmentUsers: 7,
   /** Stored statements have the version of their SQL, and those of earlier releases are rewritten. */
   sqlVersions: 7,
+  /** A response by tag set can have all that GROUP BY TAGS needs, which spares it further requests. */
+  tagGroupSets: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

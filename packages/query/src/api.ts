@@ -73,6 +73,8 @@ export interface QueryOptions extends SeriesOptions {
   readonly now: bigint;
   /** The memory limit, applied separately on the coordinator and on each replica. */
   readonly maxMemoryBytes: number;
+  /** Decides which fragments the replicas understand. If omitted, they support all features. */
+  readonly clusterVersion?: number;
   /** The user whom the replicas charge for the memory. Undefined until all nodes support `fragmentUsers`. */
   readonly user?: string | undefined;
   /** The deadline of the whole query, shared by every wait inside it. */

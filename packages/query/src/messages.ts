@@ -97,6 +97,13 @@ export interface SetsOperation {
   readonly maxRows: number | undefined;
   readonly reversesSets: boolean;
   readonly keepsEmptySets: boolean;
+  /**
+   * Asks for what GROUP BY TAGS needs. Requires the feature `tagGroupSets`.
+   * - The sets tell an empty value from a missing tag. See `markedValue`.
+   * - With a count, each set has a row in every window. The count is null only if the set lacks the measurement.
+   * - The named series include the first of each measurement in path order, with and without tags in the path.
+   */
+  readonly isForTagGroups?: boolean;
 }
 
 /** One pattern of an item of the SELECT clause. */

@@ -22,6 +22,11 @@ export function valuesOfSet(set: TagSet): string[] {
   return set.includes(ESCAPE) ? values.map(unescaped) : values;
 }
 
+/** The value in a set that tells an empty tag from a missing one. Such sets have the order of the plain ones. */
+export function markedValue(value: string | undefined): string {
+  return value === undefined ? "" : `=${value}`;
+}
+
 /** Returns the set that has only the first `count` keys. */
 export function firstKeysOf(set: TagSet, count: number): TagSet {
   return set.split(SEPARATOR, count).join(SEPARATOR);

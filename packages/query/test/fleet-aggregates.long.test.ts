@@ -48,10 +48,15 @@ beforeAll(async () => {
 });
 afterAll(() => engines.close());
 
-async function resultOf(sql: string, maxMemoryBytes: number, dialect?: DialectName): Promise<unknown> {
+async function resultOf(
+  sql: string,
+  maxMemoryBytes: number,
+  dialect?: DialectName,
+  clusterVersion = 7,
+): Promise<unknown> {
   // The results with ample memory are the reference, so they must come from the columns.
   const maxFleetColumns = maxMemoryBytes === 64 << 20 ? Number.POSITIVE_INFINITY : undefined;
-  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns });
+  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns, clusterVersion });
   const result = await cluster.query(sql, undefined, "UTC", dialect);
   const rows = await collect(result);
   expect(cluster.memory.usedBytes).toBe(0);
@@ -91,7 +96,17 @@ it.each([
   `SELECT max_value(f0 * 2) ${FROM} WHERE time < 20 GROUP BY time(2ms), LEVEL = 3 FILL(previous) SLIMIT 2`,
   `SELECT sum(f0 * 2) ${FROM} WHERE time < 9 AND TAGS(host) != 'h1' GROUP BY time(2ms), LEVEL = 1 HAVING count(f0) > 99`,
 ])("%s", async (sql) => {
-  expect(await resultOf(sql, LITTLE_BYTES)).toEqual(await resultOf(sql, 64 << 20));
+  const expected = await resultOf(sql, 64 << 20);
+  for (const bytes of [LITTLE_BYTES, 32 << 20])
+    for (const version of [6, 7])
+      expect(await resultOf(sql, bytes, undefined, version), `${bytes} bytes, version ${version}`).toEqual(expected);
+});
+
+it("an empty tag value has a group of its own, for which replicas of 0.6.0 need the columns", async () => {
+  const sql = `SELECT count(*), avg(f0) ${FROM} GROUP BY TAGS(host, rack)`;
+  const expected = await resultOf(sql, 64 << 20);
+  expect(await resultOf(sql, LITTLE_BYTES)).toEqual(expected);
+  expect(await resultOf(sql, 32 << 20, undefined, 6)).toEqual(expected);
 });
 
 it.each([BY_HOST, BY_LEVEL])("%s keeps the order and names of IoTDB", async (sql) => {
@@ -120,7 +135,6 @@ it.each([
   [`SELECT count(*) AS n ${FROM} GROUP BY TAGS(host)`, "SQL_SEMANTIC"],
   [`SELECT avg(upper(t)) ${FROM} GROUP BY LEVEL = 1`, "SQL_SEMANTIC"],
   // Reading these by tag set or by device would change their results.
-  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(host, rack)`, "QUERY_TOO_LARGE"],
   [`SELECT count(f0 IS NULL) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
   [`SELECT avg(f0 * 2) ${FROM} WHERE root.g.cpu.f0 > 0 GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
   [`SELECT integral(f0) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
@@ -131,8 +145,10 @@ it.each([
 it.each([
   [BY_HOST, true],
   [`SELECT avg(f0 * 2), avg(f0 * 3) ${FROM} GROUP BY LEVEL = 3`, true],
-  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(dc)`, false],
-  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(host, rack)`, false],
+  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(dc)`, true],
+  [`SELECT avg(a) ${FROM} GROUP BY TAGS(dc)`, false],
+  [`SELECT avg(f0) ${FROM} GROUP BY ([0, 500), 1ms), TAGS(host)`, true],
+  [`SELECT avg(f0) ${FROM} GROUP BY ([0, 500), 1ms), TAGS(host) LIMIT 5`, false],
   [`SELECT avg(f0) ${FROM} GROUP BY ([0, 5000), 1ms), TAGS(host)`, false],
   ["SELECT avg(f0 * 2) FROM root.g.cpu.dc:1.* GROUP BY LEVEL = 3", false],
 ])("with ample memory, %s streams: %s", async (sql, streams) => {
@@ -189,16 +205,19 @@ it.each([
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;
 
-it.each([IN_PASSES, BY_LEVEL])("%s continues on another replica", async (sql) => {
-  const { rows } = await clusterOf(engines).rows(sql);
-  for (const messages of [1, 2, 3]) {
-    const cluster = new FailingCluster(clusterOf(engines), onceAfter(messages));
-    cluster.maxMemoryBytes = LITTLE_BYTES;
-    expect((await cluster.rows(sql)).rows).toEqual(rows);
-    expect(cluster.failures).toBeGreaterThan(0);
-    expect(cluster.memory.usedBytes).toBe(0);
-  }
-});
+it.each([IN_PASSES, `SELECT count(*) ${FROM} GROUP BY TAGS(host)`, BY_LEVEL])(
+  "%s continues on another replica",
+  async (sql) => {
+    const { rows } = await clusterOf(engines).rows(sql);
+    for (const messages of [1, 2, 3]) {
+      const cluster = new FailingCluster(clusterOf(engines), onceAfter(messages));
+      cluster.maxMemoryBytes = LITTLE_BYTES;
+      expect((await cluster.rows(sql)).rows).toEqual(rows);
+      expect(cluster.failures).toBeGreaterThan(0);
+      expect(cluster.memory.usedBytes).toBe(0);
+    }
+  },
+);
 
 it("GROUP BY TAGS continues after groups have split", async () => {
   const current = clusterOf(engines);
@@ -251,7 +270,7 @@ it("closing the result cancels the pass that is being read", async () => {
   }
   const cluster = new Watched(engines.engines, ["root.g"]);
   cluster.maxMemoryBytes = LITTLE_BYTES;
-  const result = await cluster.query(BY_HOST);
+  const result = await cluster.query(IN_PASSES);
   const batches = result.batches[Symbol.asyncIterator]();
   cluster.isWatching = true;
   const reading = expect(batches.next()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });

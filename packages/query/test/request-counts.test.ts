@@ -1,36 +1,92 @@
+/** Each request is a round trip to a replica. The cluster has three groups. */
 import { DataType } from "@ringtide/tsfile";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
-const HOSTS = 300;
-const SERIES: readonly NaiveSeries[] = Array.from({ length: HOSTS }, (_, host) => ({
-  device: `root.site.cpu.host:h${host}`,
-  measurement: "v",
-  type: DataType.DOUBLE,
-  points: [{ time: 1n, value: host }],
-}));
+function seriesOf(device: string, measurement: string, value: number): NaiveSeries {
+  return { device, measurement, type: DataType.DOUBLE, points: [{ time: BigInt(value % 20), value }] };
+}
+
+/** Every second host has `w`, and one device has no tag. */
+function fleetOf(hosts: number): readonly NaiveSeries[] {
+  const devices = Array.from({ length: hosts }, (_, host) => `root.site.cpu.host:h${host}`);
+  return [
+    ...devices.map((device, host) => seriesOf(device, "v", host)),
+    ...devices.flatMap((device, host) => (host % 2 === 0 ? seriesOf(device, "w", host) : [])),
+    ...[...devices, "root.site.cpu.spare"].map((device, host) => seriesOf(device, "u", host)),
+  ];
+}
 
 class CountingCluster extends TestCluster {
-  requests = 0;
+  #requests = 0;
+
+  constructor(hosts: number) {
+    super([...TestCluster.naive(fleetOf(hosts), ["root.site"]).readers.values()], ["root.site"]);
+  }
 
   override run(...call: Parameters<TestCluster["run"]>): ReturnType<TestCluster["run"]> {
-    this.requests++;
+    this.#requests++;
     return super.run(...call);
+  }
+
+  async requestsOf(sql: string): Promise<number> {
+    this.#requests = 0;
+    expect((await this.rows(sql)).rows).not.toEqual([]);
+    return this.#requests;
   }
 }
 
-/** Each request is a round trip to a replica. The cluster has three groups. */
 it.each([
-  { sql: "SELECT v FROM root.site.cpu.host:h0", rows: 1, maxRequests: 1 },
-  { sql: "SELECT time, v FROM root.site.cpu.host:h0", rows: 1, maxRequests: 2 },
-  { sql: "SELECT avg(v) FROM root.site.cpu.** ALIGN BY TAGS(host)", rows: HOSTS, maxRequests: 4 },
-  { sql: "SELECT avg(v) FROM root.site.cpu.** GROUP BY TAGS(host)", rows: HOSTS, maxRequests: 13 },
-  { sql: "SELECT avg(v * 2) FROM root.site.cpu.** GROUP BY TAGS(host)", rows: HOSTS, maxRequests: 17 },
-])("$sql sends at most $maxRequests requests to replicas", async ({ sql, rows, maxRequests }) => {
-  const { readers } = TestCluster.naive(SERIES, ["root.site"]);
-  const cluster = new CountingCluster([...readers.values()], ["root.site"]);
-  expect((await cluster.rows(sql)).rows).toHaveLength(rows);
-  expect(cluster.requests).toBeGreaterThan(0);
-  expect(cluster.requests).toBeLessThanOrEqual(maxRequests);
+  ["SELECT v FROM root.site.cpu.host:h0", 1],
+  ["SELECT time, v FROM root.site.cpu.host:h0", 2],
+  ["SELECT avg(v) FROM root.site.cpu.** ALIGN BY TAGS(host)", 4],
+])("%s sends at most %i requests", async (sql, maxRequests) => {
+  expect(await new CountingCluster(300).requestsOf(sql)).toBeLessThanOrEqual(maxRequests);
+});
+
+const RANGE = "([0, 20), 5ms)";
+
+describe.each([4, 300])("with %i hosts", (hosts) => {
+  const cluster = new CountingCluster(hosts);
+
+  async function extraRequests({ items = "avg(v)", where = "", windows = "", rest = "" }): Promise<number> {
+    const select = `SELECT ${items} FROM root.site.cpu.** ${where}`;
+    const grouped = await cluster.requestsOf(`${select} GROUP BY ${windows && `${windows},`} TAGS(host) ${rest}`);
+    const aligned = await cluster.requestsOf(
+      `${select} ${windows && `GROUP BY ${windows}`} ${rest} ALIGN BY TAGS(host)`,
+    );
+    return grouped - aligned;
+  }
+
+  it.each([
+    {},
+    { windows: RANGE },
+    { windows: "([0, 100), 1ms)" },
+    { windows: "([0, 600), 1ms)", rest: "LIMIT 3" },
+    { windows: "time(5ms)", where: "WHERE time < 20" },
+    { where: "WHERE w > 1" },
+    { where: "WHERE TAGS(host) != 'h1'" },
+    { items: "count(v)", where: "WHERE v > 1" },
+    { items: "count(v), count(w), max(w)", windows: RANGE },
+    { items: "count(*)", where: "WHERE time < 2" },
+    { items: "avg(u)" },
+    { items: "median(v)" },
+    { items: "avg(v) * 2 + max(w)" },
+    { rest: "HAVING avg(v) > 1 ORDER BY avg(v) DESC LIMIT 2" },
+  ])("GROUP BY TAGS sends no more requests than ALIGN BY TAGS: %j", async (form) => {
+    expect(await extraRequests(form)).toBeLessThanOrEqual(0);
+  });
+
+  it.each([
+    // A second query lists the groups.
+    [{ items: "avg(v * 2)" }, 4],
+    [{ items: "avg(v * w)" }, 4],
+    // Aggregates of series and of expressions are separate queries.
+    [{ items: "avg(v), avg(v * 2)" }, 8],
+    // FILL looks for values before the range, which that of ALIGN BY TAGS does not.
+    [{ windows: RANGE, rest: "FILL(previous)" }, 3],
+  ])("%j sends at most %i more", async (form, maxRequests) => {
+    expect(await extraRequests(form)).toBeLessThanOrEqual(maxRequests);
+  });
 });

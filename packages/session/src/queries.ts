@@ -226,7 +226,10 @@ type ResultForms = Pick<
 >;
 
 /** The options that follow from the node and the session. */
-type QuerySettings = Pick<QueryOptions, "precision" | "zone" | "rules" | "maxMemoryBytes" | "user" | "lastNames">;
+type QuerySettings = Pick<
+  QueryOptions,
+  "precision" | "zone" | "rules" | "maxMemoryBytes" | "clusterVersion" | "user" | "lastNames"
+>;
 
 interface BegunQuery {
   /**
@@ -405,7 +408,8 @@ export class Queries {
   #settingsFor({ zone, dialect, principal }: Session): QuerySettings {
     const { cluster, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
     const user = supports(cluster.metaState, "fragmentUsers") ? principal.name : undefined;
-    return { precision, zone, rules: dialect.rules, maxMemoryBytes, user, lastNames: this.#lastNames };
+    const { clusterVersion } = cluster.metaState;
+    return { precision, zone, rules: dialect.rules, maxMemoryBytes, clusterVersion, user, lastNames: this.#lastNames };
   }
 
   async #waitForSlot({ session, request }: AskedQuery, time: QueryTime, signal: AbortSignal): Promise<QueryPlace> {

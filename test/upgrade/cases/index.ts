@@ -3,6 +3,7 @@ import { CONSOLE_LOGINS } from "./console-logins.ts";
 import { OTHER_MACHINES } from "./other-machines.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
 import { REWRITTEN_STATEMENTS } from "./rewritten-statements.ts";
+import { TAG_GROUPS } from "./tag-groups.ts";
 import { TOKENS } from "./tokens.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
@@ -10,5 +11,6 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   OTHER_MACHINES,
   REASSIGNED_QUERIES,
   REWRITTEN_STATEMENTS,
+  TAG_GROUPS,
   TOKENS,
 ];

@@ -21,7 +21,8 @@ import { type Column, type ColumnBatch, columnAt, isPresent, timeAt, valueAt } f
 import type { Binder } from "../bind/binder.ts";
 import { holdsValues, outlineOf } from "../bind/clauses.ts";
 import { measurementsIn, namesOf } from "../bind/names.ts";
-import { type PlanRows, runPlan } from "../coordinator/execute.ts";
+import { runPlan } from "../coordinator/execute.ts";
+import type { PlanRows } from "../coordinator/observer.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";

@@ -1,5 +1,5 @@
-import { type PlanRows, runPlan } from "../coordinator/execute.ts";
-import type { ObservedPlan, StepObserver } from "../coordinator/observer.ts";
+import { runPlan } from "../coordinator/execute.ts";
+import type { ObservedPlan, PlanRows, StepObserver } from "../coordinator/observer.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import type { Rows, RowsPlan, Step } from "../model.ts";
 import { incompleteRowsObserver } from "./incomplete-rows.ts";

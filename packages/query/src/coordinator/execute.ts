@@ -38,20 +38,21 @@ import { addWindowEnds } from "../operators/window-ends.ts";
 import { coveredRange } from "../plan/held.ts";
 import { maxSeriesPerGroup } from "../plan/streaming.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
-import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
+import { checkFound, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import type { WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
-import { streamFleet } from "./fleet-aggregates.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { checkTestedNames } from "./missing-paths.ts";
-import type { StepObserver } from "./observer.ts";
+import type { PlanRows, StepObserver } from "./observer.ts";
 import { addReferences, laterPointsReader } from "./references.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
+import { streamLevels } from "./streamed-levels.ts";
+import { readTagGroups } from "./tag-groups.ts";
 
 /** True if the plan yields the tag sets that it reads, neither sorted nor through an outer query of SQL. */
 export function hasTagSets({ select, plan: { merge, partitionKey } }: ResultInput): boolean {
@@ -71,10 +72,6 @@ interface PlanRun extends StepContext {
   readonly steps: readonly Step[];
   readonly readsSubquery: boolean;
   readonly observer: StepObserver;
-}
-
-export interface PlanRows extends Rows {
-  readonly found: MatchedSeries;
 }
 
 type Operator<S extends Step = Step> = (rows: Rows, step: S, run: PlanRun) => Rows | Promise<Rows>;
@@ -144,7 +141,7 @@ export async function runPlan(
   const replies = streaming && (await openFewColumns(query, plan, streaming));
   const streamed =
     streaming !== undefined && replies === undefined
-      ? await streamFleet(query, plan, streaming, observer, (inner) => runPlan(query, inner, observer, watched))
+      ? await streamFleet(query, plan, streaming, observer, watched)
       : undefined;
   const lastStreamed = streamed && streaming?.lastStep;
   const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
@@ -180,6 +177,21 @@ export async function runPlan(
     aligned = rows.aligned ?? aligned;
   }
   return { ...rows, aligned, found };
+}
+
+/** Returns undefined if the plan should use its columns. */
+function streamFleet(
+  query: QueryRun,
+  plan: RowsPlan,
+  streaming: Streaming,
+  observer: StepObserver,
+  watched: WatchedSteps | undefined,
+): Promise<PlanRows | undefined> {
+  if (streaming.of === "devices")
+    return streamLevels(query, plan, streaming, observer, (inner) => runPlan(query, inner, observer, watched));
+  // Only EXPLAIN without ANALYZE watches the steps and counts no blocks.
+  const needsRows = watched === undefined || query.countsBlocks;
+  return readTagGroups(query, plan, streaming, observer, needsRows);
 }
 
 async function runInputs(
@@ -255,16 +267,18 @@ function rangeToRead({ source, steps }: RowsPlan): TimeRange {
   return joins ? source.range : coveredRange(source);
 }
 
-/** Starts a plan that could stream, unless it has many columns. That spares a small query the request that counts them. */
+/** Starts a plan that could stream, unless it has many columns. Returns undefined if it should try to stream. */
 async function openFewColumns(
   query: QueryRun,
   plan: RowsPlan,
   streaming: Streaming,
 ): Promise<readonly GroupReply[] | undefined> {
   const maxSeries = maxSeriesPerGroup(plan, streaming, query.options);
-  return await query.openIfFewSeries(
-    new Map(plan.source.groups.map((group) => [group, { ...fragmentFor(query, plan, group, undefined), maxSeries }])),
+  if (maxSeries === 0 && streaming.of === "tag sets") return undefined;
+  const fragments = new Map(
+    plan.source.groups.map((group) => [group, { ...fragmentFor(query, plan, group, undefined), maxSeries }]),
   );
+  return (await query.openIfFits(fragments))?.replies;
 }
 
 /** Sends the fragments unless they are `opened` already, and merges the responses. */

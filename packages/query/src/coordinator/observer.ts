@@ -3,6 +3,10 @@ import type { InputObserver } from "../operators/compute.ts";
 import type { MatchedSeries } from "../series.ts";
 import type { QueryRun } from "./reply.ts";
 
+export interface PlanRows extends Rows {
+  readonly found: MatchedSeries;
+}
+
 export interface ObservedPlan {
   readonly query: QueryRun;
   readonly source: Source;

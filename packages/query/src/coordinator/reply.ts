@@ -77,6 +77,12 @@ function patternsWithPoints({ patterns, filterPatterns, operation, needsPoint }:
   return operation.kind === "listSeries" && needsPoint !== true ? [] : [...patterns, ...filterPatterns];
 }
 
+export interface OpenReplies {
+  readonly replies: readonly GroupReply[];
+  /** Cancels the fragments and releases their memory. Call it at most once, while no read is pending. */
+  discard(): void;
+}
+
 /** Owns one query's resources: its memory and the replies of the groups. `close` releases both. */
 export class QueryRun {
   readonly cluster: QueryCluster;
@@ -121,25 +127,32 @@ export class QueryRun {
     return replies;
   }
 
-  /** Like `openSelect`, but cancels all fragments and returns undefined if a group exceeds their `maxSeries`. */
-  async openIfFewSeries(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Promise<GroupReply[] | undefined> {
+  /**
+   * Like `openSelect`, for responses that may not be needed. If a group refuses its fragment, it cancels all, so that
+   * the query can try others. Returns undefined if a group exceeds its memory or `maxSeries`.
+   */
+  async openIfFits(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Promise<OpenReplies | undefined> {
     const { cluster, options, budget, pacer, findings } = this;
     const abort = new AbortController();
     abortWith(abort, this.signal);
     const replies = this.open(fragments, { cluster, options, budget, pacer, findings, signal: abort.signal });
-    let hasTooMany = false;
+    const discard = (): void => {
+      abort.abort(CLOSED);
+      for (const reply of replies) {
+        reply.discard();
+        this.#replies.splice(this.#replies.indexOf(reply), 1);
+        this.#discarded.push(reply);
+      }
+    };
+    const refusals: unknown[] = [];
     const onError = (error: unknown): void => {
-      if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
-      hasTooMany = true;
+      if (!hasCode(error, "QUERY_TOO_LARGE", "SQL_SEMANTIC")) throw error;
+      refusals.push(error);
     };
     await Promise.all(replies.map((reply) => reply.readSeries().catch(onError)));
-    if (!hasTooMany) return replies;
-    abort.abort(CLOSED);
-    for (const reply of replies) {
-      reply.discard();
-      this.#replies.splice(this.#replies.indexOf(reply), 1);
-      this.#discarded.push(reply);
-    }
+    if (refusals.length === 0) return { replies, discard };
+    discard();
+    for (const error of refusals) if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
     return undefined;
   }
 

@@ -226,6 +226,8 @@ function count(input: InputAccumulators): Finish {
 }
 
 function mergeCounts(sources: readonly PartialColumn[], rows: Uint32Array, type: SeriesType): Column {
+  // In a `SetsMessage`, a count that no source has is null, and one of 0 is not.
+  if (type === DataType.DOUBLE) return aggregatePartials(sum("sum"))(sources, rows, type);
   const counts = new Count();
   counts.resize(rows.length);
   for (const { values, targets = rows } of sources) counts.addPartials(values, targets);

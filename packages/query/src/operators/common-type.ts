@@ -52,12 +52,6 @@ export function hasRounded(findings: Findings): boolean {
   return findings.has(CONVERTED_INTEGERS);
 }
 
-/** For rows that another run has read. */
-export function copyRounding(from: Findings, to: Findings): void {
-  for (const finding of from.all)
-    if (finding.kind === CONVERTED_INTEGERS || finding.kind === ROUNDED_INTEGERS) to.add(finding);
-}
-
 /** Reports the first rounded integer of a column that `matters`, with a note or an error. */
 export function checkRounding(
   column: Column,

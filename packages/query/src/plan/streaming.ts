@@ -1,7 +1,7 @@
 /*
  * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
  * Many of these statements can stream tag sets or devices instead. That is much faster for a large fleet, and slower for
- * a few series with many points or windows.
+ * a few series with many windows. Devices are also slower for a few series with many points.
  */
 
 import { hasWildcard } from "@ringtide/common";
@@ -24,10 +24,12 @@ import { windowsOrRange } from "../operators/window-grid.ts";
 import { COLUMN_BYTES } from "../series.ts";
 import { isMeasurementName } from "./devices.ts";
 
-/** Up to this many columns cost no more than the additional requests of streaming. */
+/** By level, up to this many columns cost no more than the additional requests of streaming. */
 const FEW_COLUMNS = 256;
 /** Streaming buffers the windows of all groups. With more than these, that costs more than the columns do. */
 const FEW_WINDOWS = 64;
+/** The same for tag sets. With a LIMIT, it is FEW_WINDOWS, because the columns of later windows need not be read. */
+const FEW_SET_WINDOWS = 512;
 /** A column is charged when it is read and when it is computed, and its rows need memory too. */
 const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
 
@@ -67,20 +69,31 @@ function combinesMeasurements(expression: Expression, { matchedPaths }: Source):
   );
 }
 
+export function fittingColumns({ maxMemoryBytes }: QueryOptions): number {
+  return maxMemoryBytes / BYTES_PER_COLUMN;
+}
+
 /** Returns the number of columns above which a plan streams. `samples` has a series of each measurement and type. */
 export function maxColumnsOf(
-  { source }: RowsPlan,
+  plan: RowsPlan,
   { lastStep }: Streaming,
   samples: readonly ResolvedSeries[],
-  { maxFleetColumns, maxMemoryBytes, listsDevices }: QueryOptions,
+  options: QueryOptions,
 ): number {
-  const fitting = maxMemoryBytes / BYTES_PER_COLUMN;
+  const { source } = plan;
+  const { maxFleetColumns, listsDevices } = options;
+  const fitting = fittingColumns(options);
   const windows = windowsOrRange(source.windows, source.range).count;
-  const buffersPoints = lastStep.kind === "aggregate" && lastStep.items.some(({ name }) => needsAllPoints(name));
   // Streaming converts the series of a measurement to a common type before it computes, and does not list them all.
-  const prefersColumns = windows > (buffersPoints ? 1 : FEW_WINDOWS) || hasMixedTypes(samples) || listsDevices === true;
-  const limit = prefersColumns || ordersBySeries(source, lastStep) ? fitting : Math.min(fitting, FEW_COLUMNS);
+  const prefersColumns = windows > fewWindowsOf(plan, lastStep) || hasMixedTypes(samples) || listsDevices === true;
+  const few = lastStep.kind === "tags" ? 0 : FEW_COLUMNS;
+  const limit = prefersColumns || ordersBySeries(source, lastStep) ? fitting : Math.min(fitting, few);
   return maxFleetColumns ?? limit;
+}
+
+function fewWindowsOf({ steps }: RowsPlan, lastStep: Streaming["lastStep"]): number {
+  if (lastStep.kind === "tags") return steps.some(({ kind }) => kind === "limit") ? FEW_WINDOWS : FEW_SET_WINDOWS;
+  return lastStep.items.some(({ name }) => needsAllPoints(name)) ? 1 : FEW_WINDOWS;
 }
 
 /** IoTDB's order depends on which series are listed, and streaming lists only samples. Clients read columns by position. */

@@ -106,7 +106,8 @@ export class DeviceKinds {
 
   /** A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind. */
   #tagGroup(device: string, depth: number): string {
-    const { tagKeys } = this.#context.fragment;
+    const { tagKeys, operation } = this.#context.fragment;
+    if (operation.kind === "sets" && operation.isForTagGroups === true) return `${depth} ${device.includes(":")}`;
     return tagKeys === undefined ? "" : depth + tagGroupOf({ device }, tagKeys);
   }
 

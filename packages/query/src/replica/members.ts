@@ -3,7 +3,7 @@ import type { Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
 import { isInPart, measurementKey } from "../resumed.ts";
 import { comparePaths } from "../series.ts";
-import { type TagSet, tagSetOf } from "../set-batch.ts";
+import { markedValue, type TagSet, tagSetOf } from "../set-batch.ts";
 import type { Work } from "../work.ts";
 import { paced, sortOrder } from "../work.ts";
 import { type DeviceKind, kindBytes, storedSeries } from "./device-kinds.ts";
@@ -22,7 +22,7 @@ import {
   selectDevices,
   selectionKey,
 } from "./selection.ts";
-import { TagPositions, tagOf } from "./series-tags.ts";
+import { type Tagged, TagPositions, tagOf } from "./series-tags.ts";
 
 interface Member {
   readonly path: string;
@@ -68,17 +68,18 @@ export async function findMembers(context: ReplicaContext, operation: SetsOperat
 
 function* addMembers(
   context: ReplicaContext,
-  { keys, tags: selected, reversesSets }: SetsOperation,
+  operation: SetsOperation,
   { paths, kinds }: DeviceList,
   members: Member[],
 ): Work<void> {
+  const { keys, tags: selected, reversesSets } = operation;
   const { reader, fragment, budget } = context;
   const used = reader.schema.hasStoredTags
     ? [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])]
     : [];
-  const split = used.length === 0 ? undefined : splitter(context, used);
+  const split = used.length === 0 ? undefined : splitter(context, operation, used);
   const add = (path: string, kind: DeviceKind, tags: StoredTags, name: string) => {
-    const set = tagSetOf(keys.map((key) => tagOf({ device: path, tags }, key) ?? ""));
+    const set = tagSetFor({ device: path, tags }, keys, operation);
     if (!isInPart(fragment.resumed?.part, set, reversesSets)) return;
     budget.reserve(MEMBER_BYTES + SET_BYTES + set.length, ADVICE);
     members.push({ path, kind, tags, name, set, previous: undefined });
@@ -93,9 +94,15 @@ function* addMembers(
   }
 }
 
+function tagSetFor(tagged: Tagged, keys: readonly string[], { isForTagGroups }: SetsOperation): TagSet {
+  const values = keys.map((key) => tagOf(tagged, key));
+  return tagSetOf(values.map((value) => (isForTagGroups === true ? markedValue(value) : (value ?? ""))));
+}
+
 /** Returns a function that groups the selected series of a device by their values for the `used` tags. */
 function splitter(
   { reader, fragment, budget }: ReplicaContext,
+  operation: SetsOperation,
   used: readonly string[],
 ): (device: string, kind: DeviceKind) => Pick<Member, "kind" | "tags" | "name">[] {
   const filtered = neededMeasurements(fragment);
@@ -121,10 +128,7 @@ function splitter(
   return (device, kind) => {
     const tagsOf = (one: ResolvedSeries | undefined) => reader.schema.find(device, one?.measurement ?? "")?.tags;
     const subjects = kind.series.slice(0, kind.selected).filter((one) => !isCompanion(one));
-    const groups = Map.groupBy(subjects, (one) => {
-      const tagged = { device, tags: tagsOf(one) };
-      return tagSetOf(used.map((key) => tagOf(tagged, key) ?? ""));
-    });
+    const groups = Map.groupBy(subjects, (one) => tagSetFor({ device, tags: tagsOf(one) }, used, operation));
     if (groups.size <= 1) return [{ kind, tags: tagsOf(subjects[0] ?? kind.series[0]), name: device }];
     return Array.from(groups, ([values, series]) => {
       return { kind: partOf(kind, series), tags: tagsOf(series[0]), name: `${device}\0${values}` };
@@ -195,12 +199,13 @@ function* listMembers({ paths, kinds, tags, names, sets, setOf }: Members): Work
 }
 
 /** The series that determine the columns: the first with each measurement, type and patterns. */
-export function namedSeries({ distinctKinds }: Members): ResolvedSeries[] {
+export function namedSeries({ distinctKinds }: Members, { isForTagGroups }: SetsOperation): ResolvedSeries[] {
   const firsts = new Map<string, ResolvedSeries>();
   for (const { series, selected } of distinctKinds)
     for (const one of series.slice(0, selected)) {
-      const key = measurementKey(one);
-      if (!firsts.has(key)) firsts.set(key, one);
+      const key = isForTagGroups === true ? `${one.device.includes(":")} ${measurementKey(one)}` : measurementKey(one);
+      const known = firsts.get(key);
+      if (known === undefined || (isForTagGroups === true && one.path < known.path)) firsts.set(key, one);
     }
   return [...firsts.values()].sort((a, b) => comparePaths(a.path, b.path));
 }

@@ -70,6 +70,7 @@ export function selectionKey({ reader, fragment }: ReplicaContext): string {
     operation.kind,
     operation.kind === "aggregate" && operation.levels,
     operation.kind === "sets" && [operation.keys, operation.tags, operation.reversesSets, fragment.descending],
+    operation.kind === "sets" && operation.isForTagGroups,
   ]);
 }
 

@@ -338,6 +338,9 @@ function readRule(input: ByteReader): FillRule {
   };
 }
 
+const KEEPS_EMPTY_SETS = 1;
+const FOR_TAG_GROUPS = 2;
+
 function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeList(out, operation.keys, (key) => out.text(key));
   writeList(out, operation.items, ({ name, pattern, item }) => {
@@ -347,7 +350,8 @@ function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeList(out, operation.tags, (key) => out.text(key));
   writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
   writeOptional(out, operation.maxRows, (rows) => out.u53(rows));
-  out.u8(operation.reversesSets ? 1 : 0).u8(operation.keepsEmptySets ? 1 : 0);
+  out.u8(operation.reversesSets ? 1 : 0);
+  out.u8((operation.keepsEmptySets ? KEEPS_EMPTY_SETS : 0) + (operation.isForTagGroups === true ? FOR_TAG_GROUPS : 0));
 }
 
 function readSetsOperation(input: ByteReader): SetsOperation {
@@ -358,15 +362,21 @@ function readSetsOperation(input: ByteReader): SetsOperation {
     item: input.u32(),
   }));
   if (new Set(items.map(({ name }) => name === undefined)).size > 1) input.fail("items mix points and aggregates");
+  const tags = readList(input, 4, () => input.text());
+  const windows = readOptional(input, () => readWindows(input));
+  const maxRows = readOptional(input, () => input.u53());
+  const reversesSets = input.u8() === 1;
+  const flags = input.u8();
   return {
     kind: "sets",
     keys,
     items,
-    tags: readList(input, 4, () => input.text()),
-    windows: readOptional(input, () => readWindows(input)),
-    maxRows: readOptional(input, () => input.u53()),
-    reversesSets: input.u8() === 1,
-    keepsEmptySets: input.u8() === 1,
+    tags,
+    windows,
+    maxRows,
+    reversesSets,
+    keepsEmptySets: (flags & KEEPS_EMPTY_SETS) !== 0,
+    ...((flags & FOR_TAG_GROUPS) !== 0 && { isForTagGroups: true }),
   };
 }
 

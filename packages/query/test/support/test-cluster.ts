@@ -78,6 +78,7 @@ export class TestCluster implements QueryCluster {
   /** Replicas only send rows. */
   computesHere = false;
   maxFleetColumns: number | undefined;
+  clusterVersion = Number.POSITIVE_INFINITY;
   expiredNow: readonly Expired[] = [];
   clock: Clock = countingClock();
   readonly memory = new FragmentMemory(64 << 20);
@@ -169,6 +170,7 @@ export class TestCluster implements QueryCluster {
       listsDevices: this.listsDevices,
       computesHere: this.computesHere,
       maxFleetColumns: this.maxFleetColumns,
+      clusterVersion: this.clusterVersion,
     };
     if (typeof sql !== "string") return await executeQuery(sql, this, options);
     const statement = await this.#parse(sql, syntax, options);

@@ -145,6 +145,11 @@ export function* partitionedResults(
   if (builder !== undefined) yield builder.finish();
 }
 
+function withZeros(finished: readonly Column[], { sendsZeros, aggregates }: PlannedShape): readonly Column[] {
+  if (sendsZeros !== true) return finished;
+  return finished.map((column, at) => (aggregates[at]?.name === "count" ? { ...column, present: undefined } : column));
+}
+
 /** The cells that one shape contributes to a batch, and their rows in the part for its layout. */
 interface ShapeCells {
   readonly shape: PlannedShape;
@@ -216,7 +221,7 @@ class BatchBuilder {
       const rows = offsets.length;
       const sources = layout.map((): ColumnSource[] => []);
       for (const { shape, aggregation, cells, targets: listed } of own) {
-        const finished = aggregation.accumulators.finish(new Uint32Array(cells));
+        const finished = withZeros(aggregation.accumulators.finish(new Uint32Array(cells)), shape);
         const targets = listed.length === rows ? undefined : new Uint32Array(listed);
         for (const { column, source: at } of shape.outputs) {
           shape.beforeConversion?.(finished[at] as Column, column);

@@ -25,6 +25,8 @@ export interface PlannedShape extends Shape {
   readonly layout: Layout;
   /** The columns of the layout that the shape has, in order, each with the position of its series or aggregate. */
   readonly outputs: readonly { readonly column: number; readonly source: number }[];
+  /** If true, a count of type DOUBLE is 0 instead of null in a window without points. */
+  readonly sendsZeros?: boolean;
   /** Gets the values of an output before they take the type of their column. */
   readonly beforeConversion?: (values: Column, column: number) => void;
 }

@@ -347,10 +347,11 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `replicas cannot merge ${together.name} by tag set`);
   const members = await findMembers(context, operation);
-  const named = fragment.resumed?.series ?? namedSeries(members);
+  const named = fragment.resumed?.series ?? namedSeries(members, operation);
   const columns = new SetLayout(items, named);
   const layout = columns.columns.map(({ type }) => type);
   const partialsOf = items[0]?.name && aggregatesOf(items as readonly AggregateItem[], true);
+  const sendsZeros = operation.isForTagGroups === true && items.some(({ name }) => name === "count");
   const shapeOf = shapeCache((kind) => {
     // A count travels as DOUBLE, which needs no bigint for each window.
     const aggregates = partialsOf?.(kind).map((one) =>
@@ -371,6 +372,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
       aggregates: aggregates ?? [],
       layout,
       outputs,
+      sendsZeros,
       beforeConversion: (values, at) => recordLargeIntegers(values, columns.columns[at], context.findings),
       held: heldInputsOf(fragment, kind.series, aggregates),
     };
@@ -396,7 +398,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
   const plan: ReplicaPlan = {
     list,
     shapeOf,
-    aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: false, pivot: undefined },
+    aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: sendsZeros, pivot: undefined },
     maxPartitionRows: maxRows,
     maxRows: UNLIMITED,
     needsOnlyLast: isLast && fragment.predicate === undefined && fragment.held === undefined,
