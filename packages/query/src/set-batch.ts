@@ -27,6 +27,11 @@ export function markedValue(value: string | undefined): string {
   return value === undefined ? "" : `=${value}`;
 }
 
+/** Returns the values of a set of marked values, with null for a missing tag. */
+export function unmarkedValues(set: TagSet): (string | null)[] {
+  return valuesOfSet(set).map((value) => (value === "" ? null : value.slice(1)));
+}
+
 /** Returns the set that has only the first `count` keys. */
 export function firstKeysOf(set: TagSet, count: number): TagSet {
   return set.split(SEPARATOR, count).join(SEPARATOR);

@@ -102,6 +102,19 @@ it.each([
       expect(await resultOf(sql, bytes, undefined, version), `${bytes} bytes, version ${version}`).toEqual(expected);
 });
 
+it.each([
+  `SELECT avg(f0 * 2) ${FROM} GROUP BY TAGS(host)`,
+  `SELECT count_if(f0 > 100), sum(-a) ${FROM} WHERE time > 5 GROUP BY TAGS(dc, host)`,
+  `SELECT count(f0), count(-f0) ${FROM} WHERE t = 'a' GROUP BY ([0, 9), 2ms), TAGS(host) ORDER BY TIME DESC`,
+  `SELECT max(difference(f0)), integral(-f0) ${FROM} GROUP BY TAGS(dc)`,
+  `SELECT count(-f0) ${FROM} WHERE f0 > 1000 GROUP BY TAGS(host)`,
+  `SELECT count(-f0) ${FROM} WHERE time < 0 AND time > 0 GROUP BY TAGS(host)`,
+  `SELECT count(-f0) ${FROM} GROUP BY TAGS(host, hots)`,
+  `SELECT count(-f0) ${FROM}, root.none.** GROUP BY TAGS(host)`,
+])("%s has the groups that a query of their own lists, as with replicas of 0.6.0", async (sql) => {
+  expect(await resultOf(sql, 32 << 20)).toEqual(await resultOf(sql, 32 << 20, undefined, 6));
+});
+
 it("an empty tag value has a group of its own, for which replicas of 0.6.0 need the columns", async () => {
   const sql = `SELECT count(*), avg(f0) ${FROM} GROUP BY TAGS(host, rack)`;
   const expected = await resultOf(sql, 64 << 20);

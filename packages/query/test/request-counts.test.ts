@@ -72,6 +72,10 @@ describe.each([4, 300])("with %i hosts", (hosts) => {
     { items: "count(*)", where: "WHERE time < 2" },
     { items: "avg(u)" },
     { items: "median(v)" },
+    { items: "avg(v * 2)" },
+    { items: "avg(u * 2)", where: "WHERE v > 1 OR u > 1" },
+    { items: "count_if(v > 1), sum(-v) / count(-w)", windows: RANGE },
+    { items: "max(difference(v))", rest: "ORDER BY max(difference(v)) LIMIT 2" },
     { items: "avg(v) * 2 + max(w)" },
     { rest: "HAVING avg(v) > 1 ORDER BY avg(v) DESC LIMIT 2" },
   ])("GROUP BY TAGS sends no more requests than ALIGN BY TAGS: %j", async (form) => {
@@ -79,11 +83,10 @@ describe.each([4, 300])("with %i hosts", (hosts) => {
   });
 
   it.each([
-    // A second query lists the groups.
-    [{ items: "avg(v * 2)" }, 4],
+    // A second query lists the groups that have `v`.
     [{ items: "avg(v * w)" }, 4],
     // Aggregates of series and of expressions are separate queries.
-    [{ items: "avg(v), avg(v * 2)" }, 8],
+    [{ items: "avg(v), avg(v * 2)" }, 4],
     // FILL looks for values before the range, which that of ALIGN BY TAGS does not.
     [{ windows: RANGE, rest: "FILL(previous)" }, 3],
   ])("%j sends at most %i more", async (form, maxRequests) => {

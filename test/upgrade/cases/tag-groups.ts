@@ -13,7 +13,7 @@ const WRITES = [
 
 const check: UpgradeCase["whileMixed"] = async ({ session }) => {
   const rowsOf = async (sql: string) =>
-    (await (await session.query(sql)).toArray()).map((row) => Object.values(row).map(String).join());
+    (await (await session.execute(sql)).toArray()).map((row) => row.values.map(String).join());
   expect(await rowsOf("SELECT count(*) FROM root.taggroups.** WHERE time < 50 GROUP BY TAGS(host)")).toEqual([
     "a,2,1,null",
     "b,0,null,null",

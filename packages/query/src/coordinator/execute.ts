@@ -42,6 +42,7 @@ import { checkFound, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import type { WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
+import { ListedGroups } from "./listed-groups.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
@@ -126,13 +127,14 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
 
 /**
  * Opens the input of a plan, and chains the coordinator's steps. Resolves when the columns are known. With `watched`, the
- * steps are measured.
+ * steps are measured. `input` replaces the merged rows.
  */
 export async function runPlan(
   query: QueryRun,
   plan: RowsPlan,
   observer: StepObserver,
   watched?: WatchedSteps,
+  input?: PlanRows,
 ): Promise<PlanRows> {
   const { source, merge, streaming } = plan;
   const { budget, pacer, notes, findings } = query;
@@ -147,7 +149,7 @@ export async function runPlan(
   const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
   const { found, ...merged } = await (merge.by === "results"
     ? runInputs(query, merge, observer, watched)
-    : (streamed ?? readGroups(query, plan, replies)));
+    : (input ?? streamed ?? readGroups(query, plan, replies)));
   const inOrder: StepContext["inOrder"] = source.rules.order ?? ((series) => series);
   const readsSubquery = merge.by === "results";
   const run: PlanRun = {
@@ -169,8 +171,8 @@ export async function runPlan(
   for (const step of steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     if (mayRound) rows = watchStepInput(rows, step, run);
-    const input = observer.beforeStep(rows, step, run);
-    rows = input instanceof Promise ? await input : input;
+    const observed = observer.beforeStep(rows, step, run);
+    rows = observed instanceof Promise ? await observed : observed;
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
     rows = output instanceof Promise ? await output : output;
     if (watched !== undefined) rows = watched.watch(rows, step);
@@ -201,8 +203,12 @@ async function runInputs(
   watched: WatchedSteps | undefined,
 ): Promise<PlanRows> {
   const results: Rows[] = [];
-  for (const { select, plan } of merge.inputs) {
-    const rows = addWindowEnds(await runPlan(query, plan, observer, watched), select, plan.source);
+  const groups = ListedGroups.of(query, merge);
+  for (const input of merge.inputs) {
+    const { select, plan } = input;
+    const merged = input === groups?.reading ? await groups.read((own) => openGroups(query, own)) : undefined;
+    const listed = input === groups?.listing ? groups.rows() : undefined;
+    const rows = listed ?? addWindowEnds(await runPlan(query, plan, observer, watched, merged), select, plan.source);
     // InfluxQL has resolved the names itself.
     const hasNotes = merge.names.of !== "fields" && hasTagSets({ select, plan });
     const context = { query, source: plan.source, found: [] };
@@ -281,13 +287,15 @@ async function openFewColumns(
   return (await query.openIfFits(fragments))?.replies;
 }
 
+function openGroups(query: QueryRun, plan: RowsPlan, last?: LastMerge): Promise<GroupReply[]> {
+  return query.openSelect(new Map(plan.source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])));
+}
+
 /** Sends the fragments unless they are `opened` already, and merges the responses. */
 async function readGroups(query: QueryRun, plan: RowsPlan, opened?: readonly GroupReply[]): Promise<PlanRows> {
   const { source } = plan;
   const last = LastMerge.of(query, plan);
-  const replies =
-    opened ??
-    (await query.openSelect(new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)]))));
+  const replies = opened ?? (await openGroups(query, plan, last));
   if (plan.merge.by === "tag set") return { found: [], ...readSets(query, plan, plan.merge, replies) };
   if (plan.merge.by === "device") {
     const devices = await mergeDevices(query, replies);

@@ -13,6 +13,17 @@ import type { TagSet } from "../set-batch.ts";
 import { readSets } from "./merge-sets.ts";
 import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 
+/** The memory of a tag group, without its characters. */
+const GROUP_BYTES = 160;
+
+export function groupBytes(set: TagSet): number {
+  return GROUP_BYTES + 2 * set.length;
+}
+
+export function reserveGroup({ budget }: QueryRun, set: TagSet): void {
+  budget.reserve(groupBytes(set), "use ALIGN BY TAGS, or select fewer devices");
+}
+
 export interface SetsRequest {
   readonly fragments: ReadonlyMap<GroupNumber, FragmentRequest>;
   /** The time of a row is the position of its window among those that were requested, in ascending order. */

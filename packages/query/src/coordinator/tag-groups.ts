@@ -33,14 +33,21 @@ import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems } from "../plan/select.ts";
 import { fittingColumns, maxColumnsOf } from "../plan/streaming.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
-import { type TagSet, valuesOfSet } from "../set-batch.ts";
+import { type TagSet, unmarkedValues, valuesOfSet } from "../set-batch.ts";
 import type { PlanRows, StepObserver } from "./observer.ts";
 import type { OpenReplies, QueryRun } from "./reply.ts";
-import { firstSeries, hasEmptyValue, needsLookups, type SetsRequest, setsRequest, setsWith } from "./tag-group-sets.ts";
+import {
+  firstSeries,
+  groupBytes,
+  hasEmptyValue,
+  needsLookups,
+  reserveGroup,
+  type SetsRequest,
+  setsRequest,
+  setsWith,
+} from "./tag-group-sets.ts";
 import { labelsOf, windowChunks } from "./window-chunks.ts";
 
-/** The memory of a tag group, without its characters. */
-const GROUP_BYTES = 160;
 /** The estimated memory of a value in a pass. */
 const NUMBER_BYTES = 9;
 const TEXT_BYTES = 128;
@@ -261,9 +268,8 @@ class TagGroups {
     const groups = this.#groups;
     const last = groups.at(-1);
     if (last !== undefined && set <= last.set) return last.number;
-    this.#query.budget.reserve(groupBytes(set), "use ALIGN BY TAGS, or select fewer devices");
-    const start = needsLookups(this.#query) ? 0 : 1;
-    const values = valuesOfSet(set).map((value) => (value === "" ? null : value.slice(start)));
+    reserveGroup(this.#query, set);
+    const values = needsLookups(this.#query) ? valuesOfSet(set).map((value) => value || null) : unmarkedValues(set);
     return groups.push({ number: groups.length, set, values }) - 1;
   }
 
@@ -344,10 +350,6 @@ class TagGroups {
       columns[at] = { ...counts, present };
     }
   }
-}
-
-function groupBytes(set: TagSet): number {
-  return GROUP_BYTES + 2 * set.length;
 }
 
 function valueBytes(type: SeriesType): number {
