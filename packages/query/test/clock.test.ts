@@ -34,7 +34,7 @@ it.each([
   [`SELECT count(s) ${A} time > 0 AND time <= 22 GROUP BY time(10ms, -8ms)`, "-8 1, 2 1, 12 0, 22 1"],
   [`SELECT __endTime, count(s) ${A} time BETWEEN 3 AND 14 ${TENS} ORDER BY TIME DESC`, "10 14 0, 0 9 1"],
   [`SELECT sum(s * 2) ${A} time >= 3 AND time < 25 ${TENS} HAVING count(s) > 0`, "0 8, 20 44"],
-  [`SELECT sum(s) ${A} time >= 5 AND time < 40 ${TENS} FILL(previous)`, "0, 10, 20 22, 30 22"],
+  [`SELECT sum(s) ${A} time >= 5 AND time < 40 ${TENS} FILL(previous)`, "0 5, 10 5, 20 22, 30 22"],
   [`SELECT sum(s) ${A} time >= 5 AND time < 40 ${TENS} FILL(linear)`, "0, 10, 20 22, 30"],
   [`SELECT count(s) ${ALL} time >= 3 AND time < 25 ${TENS}, LEVEL = 1`, "0 1, 10 1, 20 2"],
 ])("the windows cover the range of WHERE, and only its points count: %s", async (sql, expected) => {

@@ -10,6 +10,11 @@ const QUERIES = [
   ["increase(kwh)", "all(v)", ", LEVEL = 2 ALIGN BY TAGS()"],
   ["sum(difference(kwh))", "all(v)", ", LEVEL = 2 ALIGN BY TAGS()"],
   ["integral(locf(kwh), 1s)", "all(v)", ", LEVEL = 2 ALIGN BY TAGS()"],
+  ["sum(difference(kwh))", "all(v)", " ALIGN BY TAGS(line)"],
+  ["sum(difference(slow))", "all(v)", " ALIGN BY TAGS(line)"],
+  ["integral(locf(kwh), 1s)", "all(v)", " ALIGN BY TAGS(line)"],
+  ["count_if(kwh > 200)", "all(v)", " ALIGN BY TAGS(line)"],
+  ["avg(slow)", "::(v)", " FILL(previous) ALIGN BY DEVICE"],
   ["sum(lag(kwh))", "all(v)", " ALIGN BY TAGS(line)"],
   ["sum(kwh)", "all(v)", " WITHOUT NULL ANY ALIGN BY TAGS(line)"],
   ["duration(kwh)", "all(v)", ", state, LEVEL = 2"],
@@ -30,7 +35,12 @@ it("a continuous query with combined groups stores what one SELECT INTO does", a
     const start = EPOCH_MS - 10_000 + machine;
     const counts = Array.from({ length: 32 }, (_, i) => `(${start + i * 1250}, ${i * i * machine})`);
     const states = Array.from({ length: 9 }, (_, i) => `(${start + i * 5000}, 's${i % 2}')`);
+    // The second machine's previous point is far older than that of its tag set.
+    const slow = (machine === 1 ? [0, 17, 19, 21, 23, 25] : [0, 24]).map(
+      (second) => `(${start + second * 1000}, ${second})`,
+    );
     await at.sql(
+      `INSERT INTO root.hall.line:a.m${machine}(time, slow) VALUES ${slow.join()}`,
       `INSERT INTO root.hall.line:a.m${machine}(time, kwh) VALUES ${counts.join()}`,
       `INSERT INTO root.hall.line:a.m${machine}(time, state) VALUES ${states.join()}`,
     );

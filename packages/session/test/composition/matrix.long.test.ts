@@ -7,7 +7,6 @@ import {
   type Clause,
   COMBINATIONS,
   type Combination,
-  combinesDevices,
   expectedRows,
   hasLevelColumns,
   type ResultRow,
@@ -27,9 +26,8 @@ interface Answer {
 
 type Ask = (sql: string) => Promise<Answer>;
 
-const outcomes: Record<"equal" | "warned" | "refused" | "different" | "failed", string[]> = {
+const outcomes: Record<"equal" | "refused" | "different" | "failed", string[]> = {
   equal: [],
-  warned: [],
   refused: [],
   different: [],
   failed: [],
@@ -76,10 +74,9 @@ async function check(ask: Ask, combination: Combination, target: string): Promis
         : rowsOf(answer, hasLevelColumns(combination));
     const actual = describeRows(rows, clause);
     const expected = describeRows(inOrder(expectedRows(combination), clause), clause);
-    if (answer.hasWarning && !combinesDevices(combination)) outcomes.different.push(`${sql}\n  has a false warning`);
+    if (answer.hasWarning) outcomes.different.push(`${sql}\n  has a false warning`);
     else if (actual === expected) outcomes.equal.push(sql);
-    else
-      outcomes[answer.hasWarning ? "warned" : "different"].push(`${sql}\n  actual   ${actual}\n  expected ${expected}`);
+    else outcomes.different.push(`${sql}\n  actual   ${actual}\n  expected ${expected}`);
   } catch (error) {
     const { code, message } = asRingtideError(error);
     outcomes[REFUSALS.includes(code) ? "refused" : "failed"].push(`${sql}\n  ${code}: ${message}`);
@@ -119,6 +116,6 @@ it("no combination fails with INTERNAL or another error", () => {
   expect(outcomes.failed).toEqual([]);
 });
 
-it("every result equals the model, or warns that it combines devices differently", () => {
+it("every result equals the model", () => {
   expect(outcomes.different).toEqual([]);
 });

@@ -94,15 +94,6 @@ export function hasLevelColumns({ partitioning: { keys, alignBy, inner }, divisi
   return keys[0] === "level" && !feature.sql.includes("OVER") && (alignBy ?? inner ?? division.by) === undefined;
 }
 
-/** True for the forms that pair or interleave devices by a documented rule. Only they may warn instead of agreeing. */
-export function combinesDevices(combination: Combination): boolean {
-  const {
-    partitioning: { keys, alignBy, inner },
-    division,
-  } = combination;
-  return keys.join() === "line" && division.by !== "episode" && (alignBy ?? inner ?? division.by) !== undefined;
-}
-
 export function sqlOf(combination: Combination, target: string): string {
   const { feature, partitioning, division, clause } = combination;
   const { device = "root.plant.*.*", inner, alignBy = "" } = partitioning;
