@@ -41,14 +41,21 @@ const CONDITIONS = [
 ];
 const HAVING = ["count(X) > 1", "sum(X) > sum(Y)", "sum(X) > 8 OR count(F) > 2", "difference(sum(X)) > 0"];
 
+function seriesOf(path: string, values: readonly (readonly [time: number, value: number])[]): NaiveSeries {
+  const dot = path.lastIndexOf(".");
+  const points = values.map(([time, value]) => ({ time: BigInt(time), value }));
+  return { device: path.slice(0, dot), measurement: path.slice(dot + 1), type: DataType.DOUBLE, points };
+}
+
 function randomSeries(dice: Dice): NaiveSeries[] {
   const paths = DEVICES.flatMap((device) => NAMES.map((name) => `${device}.${name}`)).filter(() => dice.chance(0.95));
   return [...paths, WIND].map((path) => {
     const density = dice.pick([0.2, 0.5, 0.8]);
     const times = Array.from({ length: 30 }, (_, time) => time).filter(() => dice.chance(density));
-    const dot = path.lastIndexOf(".");
-    const points = times.map((time) => ({ time: BigInt(time), value: dice.below(10) }));
-    return { device: path.slice(0, dot), measurement: path.slice(dot + 1), type: DataType.DOUBLE, points };
+    return seriesOf(
+      path,
+      times.map((time) => [time, dice.below(10)]),
+    );
   });
 }
 
@@ -135,4 +142,14 @@ it("gives each device the answer that it gets alone", async () => {
     if (!statement.carries) expect(new Set(joint.rows.keys()), context).toEqual(times);
   }
   expect(compared).toBeGreaterThan(all.length * 0.7);
+});
+
+it.each(["kw", "motor.rpm"])("a condition cannot test a series that the user may not read: SELECT %s", async (name) => {
+  const series = ["root.h.a", "root.h.b"].flatMap((device) =>
+    NAMES.map((one) => seriesOf(`${device}.${one}`, [[1, 5]])),
+  );
+  const cluster = TestCluster.naive(series, ["root.h"]);
+  cluster.visible = ["root.h.a", `root.h.b.${name}`];
+  const { rows } = await cluster.rows(`SELECT ${name} FROM root.h.* WHERE temp = 5`);
+  expect(rows).toEqual([{ time: 1n, values: [5, null] }]);
 });

@@ -44,7 +44,7 @@ interface CompiledTest extends MatchTest {
   readonly points: readonly number[] | undefined;
 }
 
-export interface RowConditions {
+interface RowConditions {
   /** Returns the step's condition for a match. Matches with the same condition get the same function. */
   readonly conditionOf: ((match: Match | undefined) => Promise<ComputedMask>) | undefined;
   readonly filter: MatchFilter | undefined;

@@ -16,7 +16,7 @@ export function isMeasurementName(path: string): boolean {
   return isOneNode(path) && !hasWildcard(path);
 }
 
-export function mayMatchSeveralPaths(from: readonly string[]): boolean {
+function mayMatchSeveralPaths(from: readonly string[]): boolean {
   return from.length > 1 || hasWildcard(from[0] ?? "");
 }
 
