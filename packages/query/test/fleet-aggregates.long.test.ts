@@ -162,6 +162,7 @@ it.each([
   [`SELECT avg(a) ${FROM} GROUP BY TAGS(dc)`, false],
   [`SELECT avg(f0) ${FROM} GROUP BY ([0, 500), 1ms), TAGS(host)`, true],
   [`SELECT avg(f0) ${FROM} GROUP BY ([0, 500), 1ms), TAGS(host) LIMIT 5`, false],
+  [`SELECT avg(f0) ${FROM} WHERE time > 9 AND time < 5 GROUP BY time(2ms), TAGS(host)`, false],
   [`SELECT avg(f0) ${FROM} GROUP BY ([0, 5000), 1ms), TAGS(host)`, false],
   ["SELECT avg(f0 * 2) FROM root.g.cpu.dc:1.* GROUP BY LEVEL = 3", false],
 ])("with ample memory, %s streams: %s", async (sql, streams) => {

@@ -92,8 +92,11 @@ export function maxColumnsOf(
 }
 
 function fewWindowsOf({ steps }: RowsPlan, lastStep: Streaming["lastStep"]): number {
-  if (lastStep.kind === "tags") return steps.some(({ kind }) => kind === "limit") ? FEW_WINDOWS : FEW_SET_WINDOWS;
-  return lastStep.items.some(({ name }) => needsAllPoints(name)) ? 1 : FEW_WINDOWS;
+  if (lastStep.kind !== "tags") return lastStep.items.some(({ name }) => needsAllPoints(name)) ? 1 : FEW_WINDOWS;
+  const limit = steps.find((step) => step.kind === "limit")?.limit;
+  if (limit === undefined) return FEW_SET_WINDOWS;
+  // A result without rows does not wait for its columns' values.
+  return limit === 0 ? 0 : FEW_WINDOWS;
 }
 
 /** IoTDB's order depends on which series are listed, and streaming lists only samples. Clients read columns by position. */
