@@ -39,7 +39,7 @@ import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import { INTEGRAL_RULE, OWN_SERIES, type TimelineRules } from "../held-model.ts";
 import type { HoldStep, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { earlier, intersectRanges, NO_TIMES } from "../ranges.ts";
 import { withCompanions } from "./companions.ts";
 import { changesContinuously, timelineRules } from "./cuts.ts";
 import { filtersOnReplicas } from "./devices.ts";
@@ -148,8 +148,9 @@ export class HeldPlanner {
   #withEnd(rules: TimelineRules, held: readonly Call[]): TimelineRules {
     const lastPoint = this.#lastPoint;
     if (lastPoint === undefined) return rules;
-    if (this.isOnReplicas) return { ...rules, now: held.some(usesLengths) ? lastPoint : lastPoint + 1n };
-    return { ...rules, now: lastPoint + 1n, cuts: [...rules.cuts.filter((cut) => cut < lastPoint), lastPoint] };
+    const end = earlier(lastPoint + 1n, rules.now);
+    if (this.isOnReplicas) return { ...rules, now: held.some(usesLengths) ? lastPoint : end };
+    return { ...rules, now: end, cuts: [...rules.cuts.filter((cut) => cut < lastPoint), lastPoint] };
   }
 
   /** Marks the series that hold in an expression outside WHERE. */
