@@ -114,8 +114,11 @@ function stagesOf(
   const operands = new Distinct();
   const items = all.map((item) => computedItem(item, operands, now));
   const ofAggregates = operands.all.some(({ kind }) => kind === "call");
-  const ofPoints = !ofAggregates;
-  const compute = filtered({ kind: "compute", items, needsValue: ofPoints, ofPoints }, having, operands, now);
+  // Held values at a single time give every device a row, with or without a point.
+  const range = held?.select.parameters.range;
+  const needsPoints = range === undefined || range.from !== range.to;
+  const ofPoints = !ofAggregates && needsPoints;
+  const compute = filtered({ kind: "compute", items, needsValue: !ofAggregates, ofPoints }, having, operands, now);
   const withWhere = (step: ComputeStep, read: Distinct): ComputeStep =>
     where === undefined && !filtersMatches
       ? step
@@ -141,7 +144,7 @@ function stagesOf(
       ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: !readsIntervals(input) }),
     };
   });
-  const rows = withWhere({ kind: "compute", items: ofInputs, needsValue: false, ofPoints: true }, series);
+  const rows = withWhere({ kind: "compute", items: ofInputs, needsValue: false, ofPoints: needsPoints }, series);
   return {
     read: unnamed(series),
     ofRows: { compute: rows, aggregates, decider: deciding, keys: keysAmong(inputs) },
