@@ -72,3 +72,9 @@ it.each(seeds(amount(2, 40)))("FILL(previous) gives the same rows with a later l
     expect(cluster.openStreams).toBe(0);
   }
 });
+
+it.each(["time(10ms)", "time(1mo)"])("an empty range has no rows with GROUP BY %s", async (windows) => {
+  const cluster = TestCluster.naive(randomSeries(new Dice(1)), ["root.f"], 3);
+  const sql = `SELECT last_value(*) FROM root.f.* WHERE time >= 5 AND time < 5 GROUP BY ${windows} FILL(previous)`;
+  expect((await cluster.rows(sql)).rows).toEqual([]);
+});

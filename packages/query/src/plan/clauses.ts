@@ -28,6 +28,7 @@ import {
   WHOLE,
 } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
+import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import type { PlannedItems } from "./items.ts";
 import { keyNamedBy } from "./keys.ts";
 import { rangeOf } from "./range.ts";
@@ -164,9 +165,9 @@ export function lookBackOf(
   { now, rules = OWN_RULES }: QueryOptions,
 ): LookBack | undefined {
   const { fill, parameters, timeWindows, input } = select;
-  const start = parameters.range?.from ?? MIN_TIME;
-  if (start === MIN_TIME || !fill.some(({ method }) => method === "previous" || method === "untilLast"))
-    return undefined;
+  const { range = ALL_TIMES } = parameters;
+  if (range.from === MIN_TIME || isEmptyRange(range)) return undefined;
+  if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return undefined;
   if (rules.fillsFromOutside !== "always" || select.fillsWithinRange === true) return undefined;
   if (input.of !== "series" || input.rowMarker !== undefined || select.groupByRows !== undefined) return undefined;
   if (timeWindows === undefined ? select.isSingleTime : timeWindows.kind !== "clock") return undefined;
@@ -177,7 +178,7 @@ export function lookBackOf(
   if (timeWindows === undefined && calls.some((call) => isAggregate(call.function))) return undefined;
   const { from } = rangeOf(withParameters(select, { range: undefined }), now);
   const clock = timeWindows?.kind === "clock" ? timeWindows : undefined;
-  return { select, items, keys, clock, range: { from, to: start - 1n } };
+  return { select, items, keys, clock, range: { from, to: range.from - 1n } };
 }
 
 const DAY_MS = 86_400_000n;
