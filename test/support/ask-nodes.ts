@@ -8,6 +8,7 @@ import {
   randomQuestion,
   told,
   UNDECIDED,
+  withRandomSpacing,
   withSmallerQuestion,
 } from "@ringtide/testkit/sql-model/random-answers";
 import { type FleetStage, randomFleet } from "@ringtide/testkit/sql-model/random-fleets";
@@ -94,8 +95,9 @@ function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "
   const intos = some(SHARES.intos, randomInto);
   const clocks = some(SHARES.clocks, () => randomClockQuestion(dice, data, CLOCK));
   const length = count - counted.length - intos.length - clocks.length;
+  const selects = Array.from({ length }, () => withRandomSpacing(dice, randomQuestion(dice, data), data));
   return {
-    questions: [...Array.from({ length }, () => ({ question: randomQuestion(dice, data), data })), ...clocks],
+    questions: [...selects.map((question) => ({ question, data })), ...clocks],
     fixed: [...counted, ...some(LASTS_PER_ROUND, randomLast)],
     intos,
   };
@@ -169,7 +171,7 @@ function plainValue(value: Value | Uint8Array | null, type: string | undefined):
   return type === "DATE" && value !== null ? Number(String(value).replaceAll("-", "")) : value;
 }
 
-async function answerOf(session: Session, sql: string, consistency: (typeof LEVELS)[number]): Promise<Answer> {
+export async function answerOf(session: Session, sql: string, consistency: (typeof LEVELS)[number]): Promise<Answer> {
   const result = await session.execute(sql, { consistency });
   const rows: ResultRow[] = [];
   for await (const { time, values } of result)

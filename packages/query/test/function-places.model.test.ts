@@ -45,7 +45,7 @@ async function faultOf([name, type, position, dialect]: Case): Promise<string | 
     const isRanked = dialect === "iotdb-0.12" && /^m(?:in|ax)_value$/.test(name) && ["TEXT", "BOOLEAN"].includes(type);
     if (!REFUSALS.test(outcome) && !(isRanked && outcome === "rows")) fault = `${outcome}, not a refusal`;
   } else {
-    const rules = { cutsBackwards: dialect !== "ringtide", mixesDevices: dialect === "iotdb-1" };
+    const rules = { isIotdb: dialect !== "ringtide", mixesDevices: dialect === "iotdb-1" };
     // Each dialect has its own column names.
     const shaped = (answer: Answer) => ({ ...answer, names: answer.names.map(() => "") });
     fault = await differenceOf({ question, data, rules, shaped }, ask);

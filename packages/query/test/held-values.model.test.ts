@@ -4,7 +4,7 @@ import { Dice } from "@ringtide/testkit/sql-model/dice";
 import type { HeldQuery } from "@ringtide/testkit/sql-model/held/held-query";
 import { expectedRows, firstDifference, isClose } from "@ringtide/testkit/sql-model/held/held-results";
 import { PLANT, type Plant, randomPlant, randomTime, TIME_SCALES } from "@ringtide/testkit/sql-model/held/random-plant";
-import { heldSql, mayBeRefused, randomHeldQuery } from "@ringtide/testkit/sql-model/held/random-queries";
+import { countsLocf, heldSql, mayBeRefused, randomHeldQuery } from "@ringtide/testkit/sql-model/held/random-queries";
 import { amount, TimedSeeds } from "@ringtide/testkit/testing";
 import { DataType, ERA_SPAN } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
@@ -54,6 +54,7 @@ async function expectModelRows(
     const context = `SEED=${seed}, ${variant}, now = ${plant.now}: ${sql}`;
     const outcome = await queryPlant(cluster, plant, sql, variant === "streamed").catch(asRingtideError);
     if (Array.isArray(outcome)) {
+      expect(query.items.some(countsLocf), `${context} must be refused`).toBe(false);
       expect(firstDifference(query, outcome, expected), context).toBeUndefined();
       counts.compared++;
     } else {

@@ -1,4 +1,4 @@
-import type { ScanThreads } from "@ringtide/query";
+import type { QueryStatement, ScanThreads } from "@ringtide/query";
 import type { Answer } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
@@ -7,6 +7,7 @@ import {
   randomQuestion,
   told,
   UNDECIDED,
+  withRandomSpacing,
   withSmallerQuestion,
 } from "@ringtide/testkit/sql-model/random-answers";
 import { askFixed, randomLast } from "@ringtide/testkit/sql-model/random-last";
@@ -33,7 +34,7 @@ function naiveCluster({ data, batchRows, computesHere }: Omit<AskedHow, "questio
   return cluster;
 }
 
-export async function answerOf(cluster: TestCluster, sql: string, zone: string): Promise<Answer> {
+export async function answerOf(cluster: TestCluster, sql: string | QueryStatement, zone: string): Promise<Answer> {
   const { names, rows, result } = await cluster.rows(sql, zone);
   return { names, types: result.columns.map(seriesTypeOf), rows };
 }
@@ -129,7 +130,8 @@ async function askAbout(
       throw new Error(`SEED=${seed}: ${String(error)}`, { cause: error });
     });
   for (let number = 0; number < perSeed; number++) {
-    const asked = { question: withTagCondition(dice, randomQuestion(dice, how.data), how.data), data: how.data };
+    const question = withTagCondition(dice, randomQuestion(dice, how.data), how.data);
+    const asked = { question: withRandomSpacing(dice, question, how.data), data: how.data };
     for (const cluster of clusters) {
       const difference = await differenceIn(asked, cluster);
       if (difference === undefined) outcomes.compared++;

@@ -1,4 +1,5 @@
 import { hasCode, RingtideError } from "@ringtide/common";
+import { parse, type SelectStatement } from "@ringtide/sql";
 import type { Answer } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { differenceBetween } from "@ringtide/testkit/sql-model/expected-answer";
@@ -60,8 +61,10 @@ export async function askRandomly(seeds: Iterable<number>, { form, storage }: Ru
       if (dice.chance(0.3)) await engines?.flush();
       const asker = new Asker({ stored, visible, engines }, outcomes);
       const draw = form === "ALIGN BY TAGS" ? randomSetQuestion : randomClockQuestion;
-      for (let number = 0; number < QUERIES_PER_SEED; number++)
-        await asker.ask(dice, draw(dice, data, { knowsNow: true }));
+      for (let number = 0; number < QUERIES_PER_SEED; number++) {
+        const options = { knowsNow: true, mixesSets: number % 4 === 3 };
+        await asker.ask(dice, draw(dice, data, options));
+      }
     } catch (error) {
       throw new Error(`SEED=${seed}${visible === undefined ? "" : ", with limited privileges"}: ${String(error)}`, {
         cause: error,
@@ -143,7 +146,7 @@ class Asker {
     const cluster = this.#cluster(asked, how);
     let isRefused = false;
     const difference = await differenceOf(asked, async (sql) => {
-      const answer = await answerOf(cluster, sql, asked.data.zone).catch((error: unknown) => {
+      const answer = await answerOf(cluster, statementOf(sql, asked), asked.data.zone).catch((error: unknown) => {
         isRefused = how.maxMemoryBytes !== undefined && hasCode(error, "QUERY_TOO_LARGE");
         throw error;
       });
@@ -179,6 +182,13 @@ class Asker {
     if (leak !== undefined)
       throw new Error(`${sql}\n${aborts ? "aborted" : "closed"} after ${wanted} batches: ${leak}`);
   }
+}
+
+/** With `mixesSets`, returns the tree that InfluxQL would build. */
+function statementOf(sql: string, { question, data, rules }: Asked): string | SelectStatement {
+  if (rules?.mixesSets !== true) return sql;
+  const statement = parse(sql, { precision: "ms", zone: data.zone }) as SelectStatement;
+  return { ...statement, fillsWithinRange: true, alignByTags: { keys: question.tagKeys ?? [], mixesDevices: true } };
 }
 
 const REFUSED = "the query's memory is too small";

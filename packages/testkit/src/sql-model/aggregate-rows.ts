@@ -19,8 +19,11 @@ export interface Place {
   readonly side: "before" | "inside" | "after";
   /** Perturbs a sum within its rounding error. `size` is the sum of the absolute values of its terms. */
   readonly nearly: (sum: number, size: number) => number;
-  /** With ORDER BY TIME DESC, counts row-based windows from the last row, as IoTDB does. */
-  readonly cutsBackwards: boolean;
+  /**
+   * IoTDB pairs the series of different devices, counts runs with every `count_if`, and with ORDER BY TIME DESC counts
+   * row-based windows from the last row.
+   */
+  readonly isIotdb: boolean;
   /** The windows of GROUP BY time(). Rows after the last one are not read. */
   readonly clock?: readonly Window[] | undefined;
 }
@@ -55,7 +58,8 @@ export function aggregateRows(
   const decider = statement.decider && computed(statement.decider);
   const windows = windowsIn(rows, { ...statement, decider }, place);
   const columns = aggregates.map((aggregate) => {
-    const { call, name } = aggregate;
+    const { name } = aggregate;
+    const call = place.isIotdb ? countingRuns(aggregate.call) : aggregate.call;
     const inputs = aggregate.inputs.map((list) => list.map(computed));
     const [first] = inputs[0] ?? [];
     const type = aggregateType(call, first === undefined ? "TEXT" : valueIn(first, sample).type);
@@ -96,6 +100,11 @@ export function aggregateRows(
   });
 }
 
+function countingRuns(call: Call): Call {
+  if (call.function !== "count_if") return call;
+  return { ...call, parameters: new Map([["keep", ">=1"], ...(call.parameters ?? [])]) };
+}
+
 function windowValues(
   call: Call,
   windows: readonly { readonly span: Span | undefined; readonly rows: readonly AggregatedRow[] }[],
@@ -107,7 +116,7 @@ function windowValues(
   return windows.map(({ rows }) => aggregated(call, rows, nearly));
 }
 
-function total(values: readonly NonNullable<Cell["value"]>[], { nearly }: Place): Cell["value"] {
+export function total(values: readonly NonNullable<Cell["value"]>[], { nearly }: Pick<Place, "nearly">): Cell["value"] {
   if (values.length === 0) return null;
   if (typeof values[0] === "bigint") return values.reduce<bigint>((sum, value) => sum + BigInt(value), 0n);
   return sumOf(values.map(Number), nearly);
@@ -126,7 +135,7 @@ interface WindowRows {
 function windowsIn(
   rows: readonly Row[],
   { groupBy, groupByRows, decider, descending }: SelectStatement & { readonly decider: Expression | undefined },
-  { zone, side, cutsBackwards, clock }: Place,
+  { zone, side, isIotdb, clock }: Place,
 ): readonly WindowRows[] {
   if (groupByRows !== undefined) {
     const decided = rows.map((row) => ({
@@ -134,7 +143,7 @@ function windowsIn(
       time: row.time,
       decider: decider === undefined ? null : valueIn(decider, row).value,
     }));
-    const isBackwards = descending && cutsBackwards;
+    const isBackwards = descending && isIotdb;
     const windows = cutRows(isBackwards ? decided.toReversed() : decided, groupByRows.windows);
     const inOrder = windows.map((window) => {
       const all = (isBackwards ? window.toReversed() : window).map(({ row }) => row);

@@ -117,6 +117,7 @@ const OF_ROWS: Readonly<
 > = {
   count_time: (rows) => BigInt(rows.filter(({ inputs }) => inputs.some(({ value }) => value !== null)).length),
   count_if: (rows, parameters) => {
+    if (parameters.size === 0) return BigInt(rows.filter(({ inputs }) => inputs[0]?.value === true).length);
     const [, comparison = ">=", wanted = "1"] = /^(\D+)(\d+)$/.exec(parameters.get("keep") ?? "") ?? [];
     const values = rows.map(({ inputs }) => inputs[0]?.value ?? null);
     const seen =

@@ -42,6 +42,8 @@ export interface Answer {
 interface Unfilled extends Answer {
   readonly before?: readonly ResultRow[];
   readonly after?: readonly ResultRow[];
+  /** The rows before a lower bound in WHERE. Only `previous` and `previousUntilLast` use them. */
+  readonly earlier?: readonly ResultRow[];
 }
 
 /** The structure of a result. */
@@ -124,7 +126,7 @@ function isThere(value: Value | null): boolean {
 }
 
 function choose(
-  { names, types, rows, before = [], after = [] }: Unfilled,
+  { names, types, rows, before = [], after = [], earlier = [] }: Unfilled,
   { columns }: Clauses,
   { first, hidden }: { readonly first: number; readonly hidden: number },
 ) {
@@ -143,6 +145,7 @@ function choose(
     rows: narrowed(rows),
     before: narrowed(before),
     after: narrowed(after),
+    earlier: narrowed(earlier),
   };
 }
 
@@ -150,13 +153,14 @@ function choose(
 const STORED_AS: Readonly<Record<string, string>> = { STRING: "TEXT", DATE: "INT32", TIMESTAMP: "INT64" };
 
 function fillAll(
-  { rows, types, before = [], after = [] }: Unfilled,
+  { rows, types, before = [], after = [], earlier = [] }: Unfilled,
   items: readonly string[],
   fill: readonly Fill[],
   first: number,
 ): ResultRow[] {
   return rows.map((row) => {
-    const same = [...before, ...rows, ...after].filter(({ values }) => first === 0 || values[0] === row.values[0]);
+    const isOfDevice = ({ values }: ResultRow) => first === 0 || values[0] === row.values[0];
+    const same = [...before, ...rows, ...after].filter(isOfDevice);
     const place = same.indexOf(row);
     const values = row.values.map((value, at) => {
       const type = types[at] as SeriesType;
@@ -165,7 +169,8 @@ function fillAll(
         fill.filter((one) => one.type === wanted),
       )[0];
       if (value !== null || at < first || rule === undefined || items[at]?.startsWith("count") === true) return value;
-      const near = [pointsOf(same.slice(0, place), at).at(-1), pointsOf(same.slice(place), at)[0]] as const;
+      const preceding = [...(rule.method === "linear" ? [] : earlier.filter(isOfDevice)), ...same.slice(0, place)];
+      const near = [pointsOf(preceding, at).at(-1), pointsOf(same.slice(place), at)[0]] as const;
       return filled(row.time ?? 0n, type, rule, near);
     });
     return { ...row, values };

@@ -4,11 +4,14 @@ import type { Expression } from "@ringtide/sql";
 export interface Operand {
   readonly prefix: number;
   readonly name: string;
+  /** The device or level that the column belongs to. Columns of different scopes are not combined. */
+  readonly scope?: string | undefined;
 }
 
 interface Expanded {
   /** The index of the combination of FROM paths. */
   readonly prefix: number;
+  readonly scope: string | undefined;
   readonly expression: Expression;
 }
 
@@ -29,13 +32,15 @@ export function expand(
   collect(expression);
   const prefixes = lists.map((list) => [...new Set(list.map(({ prefix }) => prefix))]);
   return combinations(prefixes).flatMap((chosen, prefix) =>
-    combinations(lists.map((list, at) => list.filter(({ prefix }) => prefix === chosen[at]))).map((operands) => {
+    combinations(lists.map((list, at) => list.filter(({ prefix }) => prefix === chosen[at]))).flatMap((operands) => {
+      const [scope, ...others] = new Set(operands.flatMap((operand) => operand.scope ?? []));
+      if (others.length > 0) return [];
       const left = operands.values();
       const replaced = (part: Expression): Expression => {
         if (operandsOf(part) !== undefined) return columnOf(left.next().value?.name ?? "");
         return part.kind === "call" ? { ...part, inputs: part.inputs.map(replaced) } : part;
       };
-      return { prefix, expression: replaced(expression) };
+      return [{ prefix, scope, expression: replaced(expression) }];
     }),
   );
 }

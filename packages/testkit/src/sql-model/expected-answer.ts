@@ -5,17 +5,18 @@ import type { Place } from "./aggregate-rows.ts";
 import { type Answer, type Clauses, type ResultRow, type Shape, withClauses } from "./clauses.ts";
 import { columnOf } from "./expand.ts";
 import { textOf } from "./expression-text.ts";
+import { beforeRange } from "./look-back.ts";
 import { type Question, sqlOf } from "./random-selects.ts";
-import { answerTo, namesNothing, type Series, seriesTexts } from "./selects.ts";
+import { answerTo, namesNothing, needsOneDevice, type Series, seriesTexts } from "./selects.ts";
 import { looksAround } from "./series-columns.ts";
-import { clockWindows, rangeOf } from "./sets/clock-windows.ts";
+import { clockWindows, endOf, rangeOf } from "./sets/clock-windows.ts";
 import { Unspecified } from "./sets/unspecified.ts";
 
 /** The errors that depend on which series exist. */
 type Refusal = Extract<ErrorCode, "PATH_NOT_FOUND" | "SQL_SEMANTIC">;
 
 /** The rules by which IoTDB clients get different rows. All default to false. */
-export type DialectRules = Partial<Pick<Place, "cutsBackwards"> & Pick<Shape, "mixesDevices">>;
+export type DialectRules = Partial<Pick<Place, "isIotdb"> & Pick<Shape, "mixesDevices">>;
 
 /** Returns the model's result for a query. Computed columns have no names. */
 export function expectedAnswer(
@@ -23,7 +24,7 @@ export function expectedAnswer(
   series: readonly Series[],
   {
     nearly = (sum) => sum,
-    cutsBackwards = false,
+    isIotdb = false,
     mixesDevices = false,
     ...options
   }: ParseOptions & DialectRules & Partial<Pick<Place, "nearly">>,
@@ -42,18 +43,21 @@ export function expectedAnswer(
   const asked = { ...statement, items, where, ...(tagCondition && { tagCondition }), ...(having && { having }) };
   const { having: _having, ...selected } = { ...asked, items: shown };
   if (tagCondition === undefined && namesNothing(asked, series)) return "PATH_NOT_FOUND";
+  if (!isIotdb && needsOneDevice(asked, series)) return "SQL_SEMANTIC";
   const needsFirstPoint = statement.groupByClock !== undefined && rangeOf(where)?.from === undefined;
   if (needsFirstPoint && tagCondition === undefined && namesNothing(selected, series))
     throw new Unspecified("only the query for the first point, which has no HAVING, would find no series");
   const { zone } = options;
-  const inside = { zone, nearly, cutsBackwards, side: "inside" } as const;
-  const clock = statement.groupByClock && clockWindows(asked, zone, firstPoint(selected, series, inside));
+  const inside = { zone, nearly, isIotdb, side: "inside" } as const;
+  const clock =
+    statement.groupByClock && clockWindows(asked, zone, firstPoint(selected, series, inside), endOf(asked, series));
   const answer = answerTo(asked, series, { ...inside, clock });
   // With GROUP BY, FILL also uses windows outside the range.
   const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(joinsWindows);
   const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
+  const earlier = isIotdb || joinsRows ? undefined : beforeRange(asked, question);
   const outside = (side: "before" | "after") =>
-    looksOutside ? resultRows(answerTo(asked, series, { zone, nearly, cutsBackwards, side })) : [];
+    looksOutside ? resultRows(answerTo(asked, series, { ...inside, side })) : [];
   const names = answer.names.map((name) => name ?? "");
   if (names.length === 0) return { names, types: [], rows: [] };
   const valueColumns = answer.items.filter((item) => item < texts.length).length;
@@ -68,6 +72,7 @@ export function expectedAnswer(
     rows,
     before: outside("before").toReversed(),
     after: outside("after"),
+    earlier: earlier === undefined ? [] : allRows(earlier, series, inside),
   };
   const shape = {
     items: answer.items.map((item) => texts[item] ?? hidden[item - texts.length]?.text ?? ""),
@@ -79,11 +84,20 @@ export function expectedAnswer(
   return withClauses(all, clauses, shape);
 }
 
+/** The rows of a statement without a lower bound. */
+function allRows(statement: SelectStatement, series: readonly Series[], place: Place): readonly ResultRow[] {
+  const { having: _having, ...selected } = statement;
+  const clock = statement.groupByClock && clockWindows(statement, place.zone, firstPoint(selected, series, place));
+  return resultRows(answerTo(statement, series, { ...place, clock }));
+}
+
 /** Returns the time of the first point of the selected series that passes WHERE. */
 function firstPoint(statement: SelectStatement, series: readonly Series[], place: Place): bigint | undefined {
   const names = new Set(statement.items.flatMap(({ expression }) => seriesTexts(expression)));
   const items = Array.from(names, (name) => ({ expression: columnOf(name), alias: undefined }));
-  const times = answerTo({ ...statement, items }, series, place).rows.flatMap(({ time }) => time ?? []);
+  const times = answerTo({ ...statement, items, groupByLevels: undefined }, series, place).rows.flatMap(
+    ({ time }) => time ?? [],
+  );
   return times.sort((a, b) => (a < b ? -1 : 1))[0];
 }
 
@@ -99,7 +113,7 @@ function requirePointInFirstWindow(
     throw new Unspecified("the series that SLIMIT leaves out may decide where the windows start");
 }
 
-function joinsWindows(expression: Expression): boolean {
+export function joinsWindows(expression: Expression): boolean {
   if (expression.kind !== "call") return false;
   return expression.function === "integral" || looksAround(expression) || expression.inputs.some(joinsWindows);
 }

@@ -45,6 +45,10 @@ function textOfCall({ function: name, inputs, parameters = new Map<string, strin
     case "like":
     case "regexp":
       return `(${first} ${name} ${quoted(parameters.get("pattern") ?? "")})`;
+    case "count_if":
+      if (parameters.size === 1 && parameters.get("keep")?.startsWith(">="))
+        return `count_if(${first}, ${parameters.get("keep")?.slice(2)})`;
+      return callText(name, texts, parameters);
     case "case":
       return caseText("CASE", texts);
     case "case of":
@@ -52,8 +56,13 @@ function textOfCall({ function: name, inputs, parameters = new Map<string, strin
       return caseText(`CASE ${first.startsWith("-") ? `(${first})` : first}`, others);
     default:
       if (!/^[a-z]\w*$/.test(name) || name === "and" || name === "or") return `(${texts.join(` ${name} `)})`;
-      return `${name}(${[...texts, ...Array.from(parameters, ([key, value]) => `${quoted(key)}=${quoted(value)}`)].join(", ")})`;
+      return callText(name, texts, parameters);
   }
+}
+
+function callText(name: string, inputs: readonly string[], parameters: ReadonlyMap<string, string>): string {
+  const pairs = Array.from(parameters, ([key, value]) => `${quoted(key)}=${quoted(value)}`);
+  return `${name}(${[...inputs, ...pairs].join(", ")})`;
 }
 
 function caseText(begin: string, parts: readonly string[]): string {

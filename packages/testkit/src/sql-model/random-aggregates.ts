@@ -64,7 +64,8 @@ function called(
   }
   if (name === "integral" && dice.chance(0.7))
     return { ...call, inputs: [first], parameters: new Map([["unit", dice.pick(["0.5", "3", "3600000"])]]) };
-  if (name !== "count_if" || dice.chance(0.3)) return { ...call, inputs: [first] };
+  if (name !== "count_if" || dice.chance(0.4)) return { ...call, inputs: [first] };
+  if (dice.chance(0.4)) return { ...call, inputs: [first], parameters: new Map([["keep", `>=${1 + dice.below(3)}`]]) };
   const keep = `${dice.pick(["<", "<=", ">", ">=", "=", "!="])}${1 + dice.below(3)}`;
   const parameters = new Map([
     ["keep", keep],

@@ -4,11 +4,11 @@ import { Dice } from "./dice.ts";
 import { type DialectRules, differenceBetween, expectedAnswer } from "./expected-answer.ts";
 import { MODELED_OF_ROWS } from "./modeled-functions.ts";
 import { aliasOf } from "./random-properties.ts";
-import { type Question, randomSelect, smallerQuestions, sqlOf } from "./random-selects.ts";
+import { type Question, randomSelect, smallerQuestions, typedSql, withoutSpaces } from "./random-selects.ts";
 import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
-import { type Series, seriesTexts } from "./selects.ts";
+import { matching, type Series, seriesTexts } from "./selects.ts";
 import { closestTo } from "./sets/equal-times.ts";
-import { expectedSets } from "./sets/expected-sets.ts";
+import { expectedSets, type SetRules } from "./sets/expected-sets.ts";
 import { Unspecified } from "./sets/unspecified.ts";
 import type { Subject } from "./subject.ts";
 
@@ -18,7 +18,7 @@ export interface Asked {
   readonly data: RandomData;
   /** Transforms the expected result before the comparison. Default: no change. */
   readonly shaped?: (answer: Answer) => Answer;
-  readonly rules?: DialectRules;
+  readonly rules?: DialectRules & SetRules;
 }
 
 const WITH_ALIASES = Object.fromEntries(
@@ -50,6 +50,12 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
     // Evaluating is slow, and only overlapping windows of months can have the same time.
     if (question.grouping?.sql.includes("], 1mo,") !== true || canBeJudged({ question, data })) return question;
   }
+}
+
+/** Types half of the queries without spaces around operators. */
+export function withRandomSpacing(dice: Dice, question: Question, data: RandomData): Question {
+  const isThere = (name: string) => question.from.some((path) => matching(modelSeries(data), path, name).length > 0);
+  return dice.chance(0.5) ? withoutSpaces(question, isThere) : question;
 }
 
 function canBeJudged(asked: Asked): boolean {
@@ -85,7 +91,7 @@ export async function differenceOf(asked: Asked, ask: (sql: string) => Promise<A
   const { question } = asked;
   const expected = expectedOf(asked);
   try {
-    const actual = await ask(sqlOf(question));
+    const actual = await ask(typedSql(question));
     if (typeof expected === "string") return `an answer, not ${expected}`;
     const difference = differenceBetween(actual, closestTo(actual, expected));
     return difference !== undefined && hangsOnDigits(expected, asked) ? UNDECIDED : difference;
@@ -181,7 +187,7 @@ export async function told<One extends Asked>(
     }
   }
   const { question, data } = least;
-  const sql = sqlOf(question);
+  const sql = typedSql(question);
   const rows = modelSeries(data)
     .filter(({ device, measurement }) => {
       return sql.includes(measurement) && question.from.some((path) => path.includes("*") || path === device);

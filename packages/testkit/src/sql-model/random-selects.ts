@@ -1,4 +1,4 @@
-import type { Expression, TypeName } from "@ringtide/sql";
+import { callOf, type Expression, type TypeName } from "@ringtide/sql";
 import { type Clauses, clausesText, randomClauses, smallerClauses } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
@@ -25,6 +25,8 @@ export interface Question {
   readonly tagKeys?: readonly string[];
   readonly isAggregated: boolean;
   readonly clauses: Clauses;
+  /** Arithmetic on measurements and numbers is typed without spaces. */
+  readonly isCompact?: boolean;
 }
 
 /** An item becomes a column for each combination of its series. */
@@ -63,6 +65,7 @@ export function selectWith(dice: Dice, subject: Subject, outline: Outline): Ques
   const joinsLevels = grouping?.joinsLevels === true;
   const makeItem = (): Expression => {
     if (grouping?.kind === "rows" && dice.chance(0.15)) return columnOf("__endTime");
+    if (!isPlain && !isAggregated && dice.chance(0.1)) return arithmetic(dice, subject);
     if (isPlain) return isAggregated ? plainAggregate(dice, subject, joinsLevels) : plainItem(dice, subject);
     return isAggregated ? ofAggregates(dice, subject, joinsLevels) : ofRows(dice, subject, 2);
   };
@@ -92,7 +95,9 @@ export function selectWith(dice: Dice, subject: Subject, outline: Outline): Ques
     isSingle,
     unit: subject.unit,
   });
-  const where = randomCondition(dice, subject, { hasFew, byDevice, timeShare });
+  const condition = randomCondition(dice, subject, { hasFew, byDevice, timeShare });
+  const looksBack = !isAggregated && clauses.fill.some(({ method }) => method.startsWith("previous"));
+  const where = looksBack && dice.chance(0.3) ? withLowerBound(dice, subject, condition) : condition;
   // With FILL, such a query returns a row at that time even without points. The fixed questions cover that.
   const isOneTime =
     !isAggregated &&
@@ -144,11 +149,18 @@ function ofDevice(part: Expression, device: string): Expression {
   return part.kind === "call" ? { ...part, inputs: part.inputs.map((input) => ofDevice(input, device)) } : part;
 }
 
-function timeCondition(dice: Dice, { times, unit }: Subject): Expression {
-  const constant = (): Expression => {
-    const near = (times.length === 0 ? 0n : dice.pick(times)) + BigInt(dice.below(7) - 3) * unit;
-    return { kind: "constant", value: { kind: "integer", value: near } };
-  };
+function nearPoint(dice: Dice, { times, unit }: Subject): Expression {
+  const near = (times.length === 0 ? 0n : dice.pick(times)) + BigInt(dice.below(7) - 3) * unit;
+  return { kind: "constant", value: { kind: "integer", value: near } };
+}
+
+function withLowerBound(dice: Dice, subject: Subject, condition: Expression | undefined): Expression {
+  const bound = callOf(dice.pick([">", ">="] as const), [{ kind: "time" }, nearPoint(dice, subject)]);
+  return condition === undefined ? bound : callOf("and", dice.shuffled([bound, condition]));
+}
+
+function timeCondition(dice: Dice, subject: Subject): Expression {
+  const constant = (): Expression => nearPoint(dice, subject);
   const name = dice.pick(["<", "<=", ">", ">=", ">=", "=", "!=", "in", "not in"] as const);
   const constants = name.endsWith("in") ? [constant(), constant(), constant()] : [constant()];
   const test = { kind: "call", function: name, typed: name, inputs: [{ kind: "time" }, ...constants] } as const;
@@ -167,6 +179,19 @@ export function sqlOf(question: Question): string {
     clausesText(clauses),
     ...(tagKeys === undefined ? [] : [`ALIGN BY TAGS(${tagKeys.map(literal).join(", ")})`]),
   ].join(" ");
+}
+
+const ARITHMETIC = /\(([a-z][12x]|\d+(?:\.\d+)?) ([-+*/%]) ([a-z][12x]|\d+(?:\.\d+)?)\)/g;
+
+/** The text that is sent. Unlike that of `sqlOf`, it may need the schema to be parsed. */
+export function typedSql(question: Question): string {
+  return question.isCompact === true ? sqlOf(question).replaceAll(ARITHMETIC, "($1$2$3)") : sqlOf(question);
+}
+
+/** Removes the spaces around operators, unless the result would name a series because an operand does not exist. */
+export function withoutSpaces(question: Question, isThere: (name: string) => boolean): Question {
+  const operands = Array.from(sqlOf(question).matchAll(ARITHMETIC), ([, a = "", , b = ""]) => [a, b]).flat();
+  return { ...question, isCompact: operands.every((operand) => /^\d/.test(operand) || isThere(operand)) };
 }
 
 /** Yields every variant of the query with one part removed. */
@@ -200,6 +225,13 @@ function* smallerExpressions(expression: Expression): Generator<Expression> {
 
 function plainItem(dice: Dice, { measurements }: Subject): Expression {
   return columnOf(dice.chance(0.2) ? "*" : dice.pick(measurements[dice.pick(TYPES)]));
+}
+
+function arithmetic(dice: Dice, { measurements }: Subject): Expression {
+  const operand = () => columnOf(dice.pick(measurements[dice.pick(["INT32", "FLOAT", "DOUBLE"] as const)]));
+  const number: Expression = { kind: "constant", value: { kind: "decimal", value: 1.5 } };
+  const inputs = dice.shuffled([operand(), dice.chance(0.7) ? operand() : number]);
+  return callOf(dice.pick(["+", "-", "*", "/"] as const), inputs);
 }
 
 /** Draws an aggregate, or an expression over several. */

@@ -151,7 +151,7 @@ function rowsOfGroup(columns: readonly Column[], members: readonly Series[], ask
     return aggregate;
   });
   const types = new Map(all.map(({ path, type }) => [path, type]));
-  const place = { zone, clock, cutsBackwards: false, side: "inside", nearly: (sum: number) => sum, types } as const;
+  const place = { zone, clock, isIotdb: false, side: "inside", nearly: (sum: number) => sum, types } as const;
   return aggregateRows(
     rows,
     aggregates,

@@ -1,12 +1,13 @@
 import type { Point, Value } from "@ringtide/tsfile";
 import {
   ALL_TIME,
+  aggregatesLocf,
   type Cell,
   type HeldQuery,
   type Item,
   intersection,
   isHeldAggregate,
-  joinsMachines,
+  isWeighted,
   type SeriesUse,
   type Span,
   type Term,
@@ -57,6 +58,12 @@ function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }
 
+/** The last point of the machines that is not after now. A query without a time range ends there. */
+export function lastPointOf(machines: readonly Machine[], now: bigint): bigint | undefined {
+  const series = machines.flatMap(({ points }) => [...points.values()]);
+  return sortedTimes(series.flatMap((points) => latestPoint(points, now)?.time ?? [])).at(-1);
+}
+
 function stepOf({ maxAge, rollover }: Item, previous: Point | undefined, point: Point): number {
   if (previous === undefined || (maxAge !== undefined && point.time - previous.time > maxAge)) return 0;
   const difference = Number(point.value) - Number(previous.value);
@@ -69,6 +76,8 @@ export class HeldModel {
   readonly machines: readonly Machine[];
   readonly #plant: Plant;
   readonly #query: HeldQuery;
+  /** Set if the query has no time range. Values hold at this time, but for no duration. */
+  readonly #end: bigint | undefined;
   /** The times of the rows, before WHERE. */
   readonly #rowTimes = new Map<Machine, readonly bigint[]>();
   /** The times at which a held value or WHERE may change. */
@@ -78,27 +87,37 @@ export class HeldModel {
     this.#plant = plant;
     this.#query = query;
     this.machines = query.layout === "one device" ? plant.machines.slice(0, 1) : plant.machines;
-    const { items, filter, range, hole } = query;
+    const { items, filter, range, hole, windows } = query;
+    const isOpen = range.from === ALL_TIME.from && range.to === ALL_TIME.to;
+    const hasRange = !isOpen || hole !== undefined || windows?.isClock === false;
+    this.#end = hasRange ? undefined : lastPointOf(this.machines, plant.now);
     const selected = items.flatMap(({ term, maxAge }) =>
       term.uses.map((use) => ({ ...use, maxAge: use.maxAge ?? maxAge })),
     );
     const uses = [...selected, ...(filter?.uses ?? [])];
-    for (const joined of joinsMachines(query.layout) ? [this.machines] : this.machines.map((machine) => [machine])) {
-      const timesOf = (use: SeriesUse): bigint[] => joined.flatMap((one) => pointsOf(one, use).map(({ time }) => time));
+    for (const machine of this.machines) {
+      const timesOf = (use: SeriesUse): bigint[] => pointsOf(machine, use).map(({ time }) => time);
       const times = sortedTimes(uses.flatMap(timesOf));
       const expiries = uses.flatMap((use) => timesOf(use).map((time) => time + (use.maxAge ?? 0n)));
-      const changes = sortedTimes([...times, ...expiries, ...(hole === undefined ? [] : [hole.from, hole.to])]);
-      for (const machine of joined) {
-        this.#rowTimes.set(machine, range.to === range.from + 1n ? [range.from] : times);
-        this.#changes.set(machine, changes);
-      }
+      const holeEnds = hole === undefined ? [] : [hole.from, hole.to];
+      this.#rowTimes.set(machine, range.to === range.from + 1n ? [range.from] : times);
+      this.#changes.set(machine, sortedTimes([...times, ...expiries, ...holeEnds, this.#end ?? plant.now]));
     }
   }
 
   /** The times of a machine's rows that satisfy WHERE. */
   rowTimes(machine: Machine, window: Span): bigint[] {
     const times = this.#rowTimes.get(machine) ?? [];
-    return times.filter((time) => contains(window, time) && this.#passes(machine, { time, isInterval: false }));
+    return times.filter((time) => contains(window, time) && this.passesAt(machine, time));
+  }
+
+  passesAt(machine: Machine, time: bigint): boolean {
+    return this.#passes(machine, { time, isInterval: false });
+  }
+
+  /** True if an operand of the item has a value in a row. */
+  reads(machine: Machine, { term }: Item, time: bigint): boolean {
+    return term.uses.some((use) => this.#read(machine, use, { time, isInterval: false }) !== null);
   }
 
   rowValue(machine: Machine, { term }: Item, time: bigint): Cell {
@@ -106,7 +125,7 @@ export class HeldModel {
   }
 
   aggregate(machines: readonly Machine[], item: Item, window: Span): Cell {
-    if (!isHeldAggregate(item)) return this.#plainAggregate(machines, item, window);
+    if (!isWeighted(item)) return this.#plainAggregate(machines, item, window);
     const intervals = machines.flatMap((machine) => this.#intervals(machine, item, window));
     if (item.aggregate === "increase" || item.aggregate === "rate") {
       const steps = machines.flatMap((machine) => this.#steps(machine, item, window));
@@ -114,19 +133,16 @@ export class HeldModel {
       const divisor = item.aggregate === "rate" ? this.#rateSeconds(window) : 1;
       return divisor > 0 ? sum(steps) / divisor : null;
     }
-    if (intervals.length === 0) return null;
     const duration = this.#area(intervals.map(({ ticks }) => ({ value: 1, ticks })));
+    if (duration === 0) return null;
     if (item.aggregate === "duration") return duration;
     const area = this.#area(intervals);
-    return item.aggregate === "duration_if" ? area : area / duration;
+    return item.aggregate === "duration_if" || item.aggregate === "integral" ? area : area / duration;
   }
 
   #plainAggregate(machines: readonly Machine[], item: Item, window: Span): Cell {
-    const isOverTime =
-      item.aggregate === "integral" ||
-      (item.aggregate === "max_value" && item.term.uses.every(({ hasLocf }) => hasLocf));
+    const isOverTime = aggregatesLocf(item);
     const intervals = isOverTime ? machines.flatMap((machine) => this.#intervals(machine, item, window)) : [];
-    if (item.aggregate === "integral") return intervals.length === 0 ? null : this.#area(intervals);
     // Over time, a value has expired at its maximum age. In a row, it is still valid then.
     const uses = item.term.uses.map((use) => (isOverTime && use.maxAge ? { ...use, maxAge: use.maxAge - 1n } : use));
     const ofRows = { ...item, term: { ...item.term, uses } };
@@ -157,20 +173,19 @@ export class HeldModel {
   }
 
   #passes(machine: Machine, moment: Moment): boolean {
-    const { range, hole, filter, items, layout } = this.#query;
+    const { range, hole, filter, items } = this.#query;
     if (!contains(range, moment.time) || (hole !== undefined && contains(hole, moment.time))) return false;
     if (filter === undefined) return true;
     const holdsAll = items.every(isHeldAggregate);
-    const tested = joinsMachines(layout) ? this.machines.filter((one) => hasSeries(one, filter)) : [machine];
-    return tested.every(
-      (one) =>
-        filter.evaluate(filter.uses.map((use) => this.#read(one, use, moment, holdsAll || use.hasLocf))) === true,
+    return (
+      filter.evaluate(filter.uses.map((use) => this.#read(machine, use, moment, holdsAll || use.hasLocf))) === true
     );
   }
 
-  /** The part of a window that is within the range and before now. */
-  #elapsed(window: Span): Span {
-    return intersection(intersection(window, this.#query.range), { from: ALL_TIME.from, to: this.#plant.now });
+  /** The part of a window that is within the range, and before now or the given end. */
+  #elapsed(window: Span, end: bigint | undefined): Span {
+    const to = end !== undefined && end < this.#plant.now ? end : this.#plant.now;
+    return intersection(intersection(window, this.#query.range), { from: ALL_TIME.from, to });
   }
 
   /** Divides last, because the rounding of seconds would dominate a sum whose large terms cancel. */
@@ -184,7 +199,7 @@ export class HeldModel {
 
   /** The intervals that satisfy WHERE, and in which the item's argument has a value. */
   #intervals(machine: Machine, { term, maxAge }: Item, window: Span): Weighted[] {
-    const { from, to } = this.#elapsed(window);
+    const { from, to } = this.#elapsed(window, this.#end === undefined ? undefined : this.#end + 1n);
     if (from >= to || !hasSeries(machine, term)) return [];
     const starts = [from, ...(this.#changes.get(machine) ?? []).filter((time) => time > from && time < to)];
     return starts.flatMap((time, at) => {
@@ -192,22 +207,20 @@ export class HeldModel {
       const moment = { time, isInterval: true };
       const value = term.evaluate(term.uses.map((use) => this.#read(machine, use, moment, true, maxAge)));
       if (value === null || !this.#passes(machine, moment)) return [];
-      return [{ value: Number(value), ticks: Math.max(0, Number((starts[at + 1] ?? to) - time)) }];
+      return [{ value: Number(value), ticks: time === this.#end ? 0 : Number((starts[at + 1] ?? to) - time) }];
     });
   }
 
   #steps(machine: Machine, item: Item, window: Span): number[] {
     const points = pointsOf(machine, item.term.uses[0]);
     return points.flatMap((point, at) =>
-      contains(window, point.time) && this.#passes(machine, { time: point.time, isInterval: false })
-        ? [stepOf(item, points[at - 1], point)]
-        : [],
+      contains(window, point.time) && this.passesAt(machine, point.time) ? [stepOf(item, points[at - 1], point)] : [],
     );
   }
 
   #rateSeconds(window: Span): number {
     const { range, windows } = this.#query;
-    if (windows !== undefined || range.from !== ALL_TIME.from) return this.#seconds(this.#elapsed(window));
+    if (windows !== undefined || range.from !== ALL_TIME.from) return this.#seconds(this.#elapsed(window, this.#end));
     const points = this.machines.flatMap((machine) => machine.points.get("kwh") ?? []);
     const times = sortedTimes(points.map(({ time }) => time).filter((time) => contains(range, time)));
     return this.#seconds({ from: times[0] ?? 0n, to: times.at(-1) ?? 0n });

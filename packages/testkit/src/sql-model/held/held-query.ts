@@ -51,6 +51,8 @@ export interface Window extends Span {
 export interface Windows {
   readonly sql: string;
   readonly list: readonly Window[];
+  /** GROUP BY time(), which is no time range itself. */
+  readonly isClock: boolean;
 }
 
 export const LAYOUTS = ["one device", "time", "level", "device", "tag sets", "one set", "tag groups"] as const;
@@ -72,7 +74,17 @@ export function isHeldAggregate({ aggregate }: Item): boolean {
   return HELD_AGGREGATES.some((name) => name === aggregate);
 }
 
-/** In these layouts, all machines share their rows, and a condition must be true for all of them. */
+/** True for an ordinary aggregate whose series are all inside locf. */
+export function aggregatesLocf({ aggregate, term }: Item): boolean {
+  return PLAIN_AGGREGATES.some((name) => name === aggregate) && term.uses.every(({ hasLocf }) => hasLocf);
+}
+
+/** True if the aggregate counts each value for as long as it holds. */
+export function isWeighted(item: Item): boolean {
+  return isHeldAggregate(item) || ((item.aggregate === "avg" || item.aggregate === "integral") && aggregatesLocf(item));
+}
+
+/** In these layouts, the machines are side by side in the rows of the result. */
 export function joinsMachines(layout: Layout): boolean {
   return layout === "time" || layout === "level";
 }

@@ -1,7 +1,16 @@
 import type { Value } from "@ringtide/tsfile";
 import { cellOf, HeldModel, hasSeries } from "./held-model.ts";
-import { ALL_TIME, type Cell, type HeldQuery, type Item, joinsMachines } from "./held-query.ts";
-import type { Machine, Plant } from "./random-plant.ts";
+import {
+  ALL_TIME,
+  aggregatesLocf,
+  type Cell,
+  type HeldQuery,
+  type Item,
+  isHeldAggregate,
+  joinsMachines,
+  type Layout,
+} from "./held-query.ts";
+import { type Machine, type Plant, sortedTimes } from "./random-plant.ts";
 
 /* Arranges the model's values as the rows of a result, and compares them with an actual one. */
 
@@ -23,10 +32,19 @@ function isRaw({ items }: HeldQuery): boolean {
   return items[0]?.aggregate === undefined;
 }
 
+/** Side by side, most items have no column for a machine that lacks one of their series. */
+function hasColumn(machine: Machine, item: Item, layout: Layout): boolean {
+  if (isHeldAggregate(item)) return hasSeries(machine, item.term);
+  const takesNulls = aggregatesLocf(item) && (item.aggregate === "avg" || layout === "level");
+  return item.term.uses
+    .slice(0, takesNulls ? 1 : undefined)
+    .every(({ measurement }) => machine.points.has(measurement));
+}
+
 function columnsOf({ items, layout }: HeldQuery, machines: readonly Machine[]): Column[] {
   if (!joinsMachines(layout)) return items.map((item) => ({ item, machines }));
   return items.flatMap((item) => {
-    const complete = machines.filter((machine) => hasSeries(machine, item.term));
+    const complete = machines.filter((machine) => hasColumn(machine, item, layout));
     // The columns of the devices that have the first series come first.
     const rankOf = ({ points }: Machine): number =>
       item.term.uses.findIndex(({ measurement }) => points.has(measurement));
@@ -48,8 +66,17 @@ function partitionRows(
   const columns = columnsOf(query, machines);
   const rows: HeldRow[] = [];
   if (isRaw(query)) {
-    for (const time of model.rowTimes(machines[0] as Machine, ALL_TIME)) {
-      const values = columns.map((column) => model.rowValue(column.machines[0] as Machine, column.item, time));
+    const timesOf = (machine: Machine): bigint[] =>
+      model.rowTimes(machine, ALL_TIME).filter((time) => query.items.some((item) => model.reads(machine, item, time)));
+    const own = new Map(machines.map((machine) => [machine, new Set(timesOf(machine))]));
+    for (const time of sortedTimes([...own.values()].flatMap((times) => [...times]))) {
+      const values = columns.map(({ item, machines: [first] }) => {
+        const machine = first as Machine;
+        // Only a held value shows in the rows of other machines.
+        const isHeld = item.term.uses.every(({ hasLocf }) => hasLocf);
+        const isShown = isHeld ? model.passesAt(machine, time) : own.get(machine)?.has(time);
+        return isShown ? model.rowValue(machine, item, time) : null;
+      });
       if (values.some((value) => value !== null)) rows.push({ time, values: [...keys, ...values] });
     }
   } else {

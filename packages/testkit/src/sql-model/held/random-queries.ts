@@ -1,14 +1,15 @@
 import { ticksLiteral } from "@ringtide/common";
 import type { Dice } from "../dice.ts";
+import { lastPointOf } from "./held-model.ts";
 import {
   ALL_TIME,
+  aggregatesLocf,
   type Cell,
   HELD_AGGREGATES,
   type HeldQuery,
   type Item,
   intersection,
   isHeldAggregate,
-  joinsMachines,
   LAYOUTS,
   type Layout,
   PLAIN_AGGREGATES,
@@ -17,7 +18,7 @@ import {
   type Window,
   type Windows,
 } from "./held-query.ts";
-import { PLANT, type Plant, ROLLOVER, randomTime, STATES, TICKS_PER_SECOND } from "./random-plant.ts";
+import { PLANT, type Plant, ROLLOVER, randomTime, STATES, sortedTimes, TICKS_PER_SECOND } from "./random-plant.ts";
 
 /* Generates queries with held values and counters for a random plant. */
 
@@ -113,7 +114,13 @@ function randomPlainAggregate(rules: TermRules, layout: Layout): Item {
     layout === "tag groups"
       ? series({ ...rules, locfShare: 0 }, "power")
       : randomNumber(aggregate === "integral" ? { ...rules, locfShare: 1 } : rules);
-  return { sql: `${aggregate}(${term.sql})`, term, aggregate };
+  const item = { sql: `${aggregate}(${term.sql})`, term, aggregate };
+  return countsLocf(item) && rules.dice.chance(0.9) ? randomPlainAggregate(rules, layout) : item;
+}
+
+/** Such an aggregate is refused, because it would depend on the rows of other series. */
+export function countsLocf(item: Item): boolean {
+  return item.aggregate === "count" && aggregatesLocf(item);
 }
 
 function randomRowItem(rules: TermRules): Item {
@@ -142,7 +149,7 @@ function explicitWindows(dice: Dice, plant: Plant): Windows {
   }
   const bounds = `${ticksLiteral(from, plant.precision)}, ${ticksLiteral(to, plant.precision)}`;
   const range = includesEnd ? `(${bounds}]` : `[${bounds})`;
-  return { sql: `(${range}, ${length}${plant.precision}, ${step}${plant.precision})`, list };
+  return { sql: `(${range}, ${length}${plant.precision}, ${step}${plant.precision})`, list, isClock: false };
 }
 
 function clockWindows(dice: Dice, plant: Plant, range: Span): Windows {
@@ -155,13 +162,29 @@ function clockWindows(dice: Dice, plant: Plant, range: Span): Windows {
     const to = starts[at + 1] ?? from;
     return to > range.from && from < end && range.from < end ? [{ time: from, from, to: to < end ? to : end }] : [];
   });
-  return { sql: plant.midnights === undefined ? `time(${length}${plant.precision})` : "time(1d)", list };
+  return { sql: plant.midnights === undefined ? `time(${length}${plant.precision})` : "time(1d)", list, isClock: true };
+}
+
+/** Without a time range, windows reach from the first point of the selected series to the last of their machines. */
+function openWindows(
+  dice: Dice,
+  plant: Plant,
+  { layout, items }: Pick<HeldQuery, "layout" | "items">,
+): Windows | undefined {
+  const machines = layout === "one device" ? plant.machines.slice(0, 1) : plant.machines;
+  const names = items.flatMap(({ term }) => term.uses.map(({ measurement }) => measurement));
+  const [first] = sortedTimes(
+    machines.flatMap(({ points }) => names.flatMap((name) => points.get(name)?.[0]?.time ?? [])),
+  );
+  const last = lastPointOf(machines, plant.now);
+  // `clockWindows` lists only so many windows.
+  if (first === undefined || last === undefined || first < plant.origin - plant.unit) return undefined;
+  return clockWindows(dice, plant, { from: first, to: last + 1n });
 }
 
 export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
   const layout = dice.pick(LAYOUTS);
-  // With several machines in a row, two series would give a column for each pair of machines.
-  const rules: TermRules = { dice, plant, locfShare: 0.5, maxSeries: joinsMachines(layout) ? 1 : 2 };
+  const rules: TermRules = { dice, plant, locfShare: 0.5, maxSeries: 2 };
   const isRaw = ["one device", "time", "device", "tag sets"].includes(layout) && dice.chance(0.3);
   const plainShare = dice.pick([0, 0, 0.5, 0.9]);
   const drawn = Array.from({ length: 1 + dice.below(3) }, (_, at) => {
@@ -173,13 +196,16 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
   const filter = dice.chance(0.4) ? randomCondition({ ...rules, locfShare }) : undefined;
   const span = randomSpan(dice, plant);
   let range = { from: dice.chance(0.75) ? span.from : ALL_TIME.from, to: dice.chance(0.7) ? span.to : ALL_TIME.to };
+  if (dice.chance(0.15)) range = ALL_TIME;
   if (isRaw && dice.chance(0.15)) range = { from: span.from, to: span.from + 1n };
   const holeStart = span.from + BigInt(2 + dice.below(20)) * plant.unit;
   const holeEnd = holeStart + BigInt(1 + dice.below(20)) * plant.unit;
   const hole =
     holeEnd < range.to && holeEnd < plant.now && dice.chance(0.15) ? { from: holeStart, to: holeEnd } : undefined;
   let windows: Windows | undefined;
-  if (!isRaw && dice.chance(0.7))
+  if (!isRaw && range === ALL_TIME && hole === undefined)
+    windows = filter === undefined && dice.chance(0.7) ? openWindows(dice, plant, { layout, items }) : undefined;
+  else if (!isRaw && dice.chance(0.7))
     windows =
       range.from !== ALL_TIME.from && dice.chance(0.5)
         ? clockWindows(dice, plant, range)
@@ -193,6 +219,7 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
 
 /** True for the combinations that the manual rules out. `computesHere` keeps all work from the replicas. */
 export function mayBeRefused({ layout, items, filter }: HeldQuery, computesHere: boolean): boolean {
+  if (items.some(countsLocf)) return true;
   if (filter === undefined) return false;
   const hasCounter = items.some(({ aggregate }) => aggregate === "increase" || aggregate === "rate");
   if (hasCounter && filter.uses.some(({ measurement, hasLocf }) => measurement === "kwh" && !hasLocf)) return true;

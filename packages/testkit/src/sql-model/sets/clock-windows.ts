@@ -1,5 +1,7 @@
-import type { Expression, GroupByClock, SelectStatement } from "@ringtide/sql";
+import { type Call, callsIn, type Expression, type GroupByClock, type SelectStatement } from "@ringtide/sql";
 import { valueIn } from "../expressions.ts";
+import { isChosen } from "../random-tags.ts";
+import { matching, type Series, seriesTexts } from "../selects.ts";
 import { type Window, wallOf } from "../windows.ts";
 import { Unspecified } from "./unspecified.ts";
 
@@ -18,16 +20,22 @@ interface Range {
 
 /**
  * Returns the windows of GROUP BY time(), truncated to the range of WHERE. Without a start, the range begins with
- * the window of the first point. Without an end, it ends at now().
+ * the window of the first point. Without an end, it ends at `end`.
  */
-export function clockWindows(statement: SelectStatement, zone: string, firstPoint: bigint | undefined): Window[] {
+export function clockWindows(
+  statement: SelectStatement,
+  zone: string,
+  firstPoint: bigint | undefined,
+  end = NOW,
+): Window[] {
   const range = rangeOf(statement.where);
   const ofParts = conjunctsOf(statement.where).map(rangeOf);
   // `time IN (1, 9) AND time > 3` may begin at 4 or at 9.
-  const isStated = (end: keyof Range) => range?.[end] === undefined || ofParts.some((one) => one?.[end] === range[end]);
+  const isStated = (side: keyof Range) =>
+    range?.[side] === undefined || ofParts.some((one) => one?.[side] === range[side]);
   if (!isStated("from") || !isStated("to") || (range === undefined && overlap(ofParts)))
     throw new Unspecified("the range depends on how tests of time are combined");
-  const { from = firstPoint, to = NOW } = range ?? {};
+  const { from = firstPoint, to = end } = range ?? {};
   if (range === undefined || from === undefined || from > to || statement.groupByClock === undefined) return [];
   const windows: Window[] = [];
   let label: bigint | undefined;
@@ -41,6 +49,24 @@ export function clockWindows(statement: SelectStatement, zone: string, firstPoin
     label = boundary;
   }
   return windows;
+}
+
+/** Where a statement without an upper bound ends: at now(), or without any time range at its devices' last point. */
+export function endOf({ items, having, from, where, tagCondition }: SelectStatement, all: readonly Series[]): bigint {
+  const comparesTime = ({ function: name, inputs }: Call) => RANGES.includes(name) && inputs.some(isTime);
+  if (where !== undefined && callsIn(where).some(comparesTime)) return NOW;
+  const texts = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].flatMap(seriesTexts);
+  const isOfDevices = (one: Series) =>
+    from.some((path) => matching([one], path.text, texts.includes("*") ? "*" : one.measurement).length > 0);
+  const series = all.filter((one) => isChosen(tagCondition, one) && isOfDevices(one));
+  const times = series.flatMap(({ points }) => [...points.keys()].filter((time) => time <= NOW));
+  return times.sort((a, b) => (a < b ? -1 : 1)).at(-1) ?? NOW;
+}
+
+const RANGES: readonly string[] = ["<", "<=", ">", ">=", "=", "between", "in"];
+
+function isTime({ kind }: Expression): boolean {
+  return kind === "time";
 }
 
 /** Yields the starts of windows without end, beginning at or before the time. */
@@ -93,7 +119,7 @@ function overlap(ranges: readonly (Range | undefined)[]): boolean {
   );
 }
 
-function conjunctsOf(where: Expression | undefined): readonly Expression[] {
+export function conjunctsOf(where: Expression | undefined): readonly Expression[] {
   if (where === undefined) return [];
   return where.kind === "call" && where.function === "and" ? where.inputs.flatMap(conjunctsOf) : [where];
 }

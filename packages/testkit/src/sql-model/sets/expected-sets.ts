@@ -1,21 +1,27 @@
 import { type Call, type Expression, isAggregate, type ParseOptions, parse, type SelectStatement } from "@ringtide/sql";
-import type { Place } from "../aggregate-rows.ts";
+import { type Place, total } from "../aggregate-rows.ts";
 import { type AggregatedRow, aggregated, aggregateType, integralsIn } from "../aggregates.ts";
 import { type Clauses, type ResultRow, withClauses } from "../clauses.ts";
 import { columnOf, expand, type Operand } from "../expand.ts";
-import { answerType } from "../expected-answer.ts";
+import { answerType, joinsWindows } from "../expected-answer.ts";
 import { textOf } from "../expression-text.ts";
 import { type Cell, type Row, valueIn } from "../expressions.ts";
+import { beforeRange } from "../look-back.ts";
 import { type Question, sqlOf } from "../random-selects.ts";
 import { type Series, seriesTexts } from "../selects.ts";
 import { looksAround } from "../series-columns.ts";
 import { type Window, windowsOf } from "../windows.ts";
-import { clockWindows } from "./clock-windows.ts";
+import { clockWindows, endOf } from "./clock-windows.ts";
 import { requireInterchangeable, type TiedAnswer, withPrecedingRows } from "./equal-times.ts";
-import { measurementsIn, type Read, readSets, type TagSet, withTagColumns } from "./set-rows.ts";
+import { interleaved, measurementsIn, type Read, readSets, type TagSet, withTagColumns } from "./set-rows.ts";
 import { Unspecified } from "./unspecified.ts";
 
-type Options = Pick<Place, "zone" | "nearly">;
+export interface SetRules {
+  /** As in InfluxQL, consecutive rows are those of the whole set instead of each device, and FILL does not look back. */
+  readonly mixesSets?: boolean;
+}
+
+type Options = Pick<Place, "zone" | "nearly"> & SetRules;
 
 interface Column {
   readonly expression: Expression;
@@ -48,21 +54,25 @@ export function expectedSets(
   const parsed = parse(sqlOf(question), options) as SelectStatement;
   // These trees are the ones that the text was generated from, so that parser bugs show up.
   const statement = { ...parsed, where, ...(tagCondition && { tagCondition }), alignByTags: { keys } };
-  const read = readSets(statement, [...items, ...(having ? [having] : [])].map(withTagColumns), series);
-  if ([...read.types.values()].includes(undefined)) throw new Unspecified("which series of mixed types are skipped");
-  const selected = () => readSets(statement, items.map(withTagColumns), series).sets();
-  const windows = windowsOfQuery(statement, options.zone, selected);
-  const query = { ...resolved(question, read), statement, windows, clauses, ...options };
-  const sets = read
-    .sets()
-    .map(({ values, rows }) => ({ values, rows: rowsOfSet(rows, query) }))
-    .filter(({ rows }) => rows.length > 0);
-  const types = query.columns.map((_, at) => answerType(sets[0]?.rows[0]?.cells[at]?.type ?? "TEXT"));
-  const { columns: { offset = 0, limit = sets.length } = {}, ...ofRows } = clauses;
+  const written = [...items, ...(having ? [having] : [])];
+  const { query, sets } = computeSets(statement, question, series, options);
+  const before =
+    written.some(joinsWindows) || options.mixesSets === true ? undefined : beforeRange(statement, question);
+  const earlierSets = before === undefined ? [] : computeSets(before, question, series, options).sets;
+  const filledSets = sets.filter(({ sequences }) => sequences.some(({ length }) => length > 0));
+  const sample = filledSets[0]?.sequences.flat()[0];
+  const types = query.columns.map((_, at) => answerType(sample?.cells[at]?.type ?? "TEXT"));
+  const { columns: { offset = 0, limit = filledSets.length } = {}, ...ofRows } = clauses;
   const shape = { items: query.columns.map(({ text }) => text), byDevice: false, mixesDevices: false, isPlain: false };
-  const tied = sets.slice(offset, offset + limit).flatMap(({ values, rows }) => {
-    const { fill, orderBy, offset: skipped = 0, limit: most = rows.length } = ofRows;
-    const all = withClauses({ names: shape.items, types, rows }, { fill, orderBy }, shape).rows.map((row) => {
+  const tied = filledSets.slice(offset, offset + limit).flatMap((set) => {
+    const { values, sequences } = set;
+    const { fill, orderBy, offset: skipped = 0, limit: most = Number.POSITIVE_INFINITY } = ofRows;
+    const filled = sequences.map((rows, at) => {
+      const earlier = earlierSets[sets.indexOf(set)]?.sequences[at] ?? [];
+      return withClauses({ names: shape.items, types, rows, earlier }, { fill, orderBy: [] }, shape).rows;
+    });
+    const rows = question.isAggregated ? filled.flat() : interleaved(filled);
+    const all = withClauses({ names: shape.items, types, rows }, { fill: [], orderBy }, shape).rows.map((row) => {
       // A missing tag has been the empty string so far, because FILL leaves it null.
       const cells = row.values.map((value, at) => (shape.items[at]?.startsWith("TAGS(") ? tagCell(value) : value));
       return { time: row.time, values: [...values.map(tagCell), ...cells] };
@@ -76,6 +86,22 @@ export function expectedSets(
     rows: tied.map(({ row }) => row),
     ties: tied.map(({ ties }) => ties),
   };
+}
+
+/** Returns all sets, each with the sequences of rows that FILL treats separately: its windows, or each device's rows. */
+function computeSets(statement: SelectStatement, question: Question, series: readonly Series[], options: Options) {
+  const { items, having, clauses, isAggregated } = question;
+  const read = readSets(statement, [...items, ...(having ? [having] : [])].map(withTagColumns), series);
+  if ([...read.types.values()].includes(undefined)) throw new Unspecified("which series of mixed types are skipped");
+  const selected = () => readSets(statement, items.map(withTagColumns), series).sets();
+  const windows = windowsOfQuery(statement, options.zone, selected, series);
+  const query = { ...resolved(question, read), statement, windows, clauses, ...options };
+  const sets = read.sets().map(({ values, rows, devices }) => {
+    const sequences = options.mixesSets === true ? [rows] : devices;
+    const inputs = isAggregated ? [aggregateSet(sequences, query)] : sequences;
+    return { values, sequences: inputs.map((input) => resultRows(input, query)) };
+  });
+  return { query, sets };
 }
 
 function tagCell(value: ResultRow["values"][number]): ResultRow["values"][number] {
@@ -106,18 +132,17 @@ function resolved({ items, having }: Question, { find }: Read): Pick<Resolved, "
   };
 }
 
-function rowsOfSet(read: readonly Row[], query: Resolved): readonly Computed[] {
+function resultRows(all: readonly Row[], query: Resolved): readonly Computed[] {
   const { statement, columns, having, aggregates, clauses } = query;
   const items = columns.map(({ expression }) => expression);
   const isPlain = aggregates.size === 0;
   if (isPlain) {
     const fillsFromRows = clauses.fill.some(({ method }) => /^previous|^linear/.test(method));
-    if (fillsFromRows || items.some(looksAround)) requireInterchangeable(read, operandsIn(items));
+    if (fillsFromRows || items.some(looksAround)) requireInterchangeable(all, operandsIn(items));
     // Only one of the rows of a time gets a difference, and the others could be filled from it.
-    if (fillsFromRows && items.some(looksAround) && new Set(read.map(({ time }) => time)).size < read.length)
+    if (fillsFromRows && items.some(looksAround) && new Set(all.map(({ time }) => time)).size < all.length)
       throw new Unspecified("the order of rows with the same time decides");
   }
-  const all = isPlain ? read : aggregateSet(read, query);
   const passes = (tests: readonly Expression[]) => (row: Row) => tests.every((one) => valueIn(one, row).value === true);
   // HAVING filters the rows before functions of preceding rows see them, unless it uses such a function itself.
   const seen = having.some(looksAround) ? all : all.filter(passes(having));
@@ -137,28 +162,39 @@ function operandsIn(expressions: readonly Expression[]): readonly Expression[] {
 }
 
 /** These aggregates depend on the order of their rows. */
-const ORDERED: readonly string[] = ["count_if", "max_by", "min_by", "integral"];
+const ORDERED: readonly string[] = ["max_by", "min_by", "integral"];
+
+function countsRuns({ function: name, parameters }: Call): boolean {
+  return name === "count_if" && parameters !== undefined;
+}
 
 /** Returns a row for each window, or no rows if the set has no point in the range. */
-function aggregateSet(read: readonly Row[], query: Resolved): readonly Row[] {
-  const { aggregates, windows, nearly } = query;
-  if (!hasPointInRange(read, query)) return [];
+function aggregateSet(sequences: readonly (readonly Row[])[], query: Resolved): readonly Row[] {
+  const { aggregates, windows } = query;
+  if (!hasPointInRange(sequences.flat(), query)) return [];
   const written = [...aggregates.values()].flat().flatMap(({ inputs }) => inputs);
-  if (written.some(looksAround)) requireInterchangeable(read, operandsIn(written));
-  const { rows, expressions } = withPrecedingRows(written, read);
+  if (written.some(looksAround)) for (const rows of sequences) requireInterchangeable(rows, operandsIn(written));
+  const computed = sequences.filter(({ length }) => length > 0).map((rows) => withPrecedingRows(written, rows));
+  const rows = interleaved(computed.map((one) => one.rows));
+  const expressions = computed[0]?.expressions ?? [];
   const columns = Array.from(aggregates, ([name, calls]) => {
     const call = calls[0] as Call;
     const inputs = calls.flatMap((one) => one.inputs.map((input) => expressions[written.indexOf(input)] as Expression));
-    const filled = windows.map((window) => {
-      const inside = rows.filter(({ time }) => time >= window.start && time < window.stop);
-      return { ...window, rows: inputRows(call, inputs, inside) };
-    });
-    const areAdjacent = windows.every(({ start }, at) => start === (windows[at - 1]?.stop ?? start));
-    const values =
-      call.function === "integral" && areAdjacent
-        ? integralsIn(call, filled, nearly)
-        : filled.map((window) => aggregated(call, window.rows, nearly));
-    return { name, type: aggregateType(call, valueIn(inputs[0] as Expression, rows[0] as Row).type), values };
+    const type = aggregateType(call, valueIn(inputs[0] as Expression, rows[0] as Row).type);
+    if (call.function !== "integral" && !countsRuns(call))
+      return { name, type, values: windowValues(call, inputs, rows, query) };
+    // Each sequence has its own runs, or its own line.
+    const parts = computed.map((one) => windowValues(call, inputs, one.rows, query));
+    return {
+      name,
+      type,
+      values: windows.map((_, at) =>
+        total(
+          parts.flatMap((part) => part[at] ?? []),
+          query,
+        ),
+      ),
+    };
   });
   return windows.map(({ label }, at) => {
     const cells = columns.map(({ name, type, values }) => [name, { type, value: values[at] ?? null }] as const);
@@ -166,9 +202,25 @@ function aggregateSet(read: readonly Row[], query: Resolved): readonly Row[] {
   });
 }
 
-function inputRows({ function: name }: Call, inputs: readonly Expression[], rows: readonly Row[]): AggregatedRow[] {
+function windowValues(
+  call: Call,
+  inputs: readonly Expression[],
+  rows: readonly Row[],
+  { windows, nearly }: Resolved,
+): readonly Cell["value"][] {
+  const filled = windows.map((window) => {
+    const inside = rows.filter(({ time }) => time >= window.start && time < window.stop);
+    return { ...window, rows: inputRows(call, inputs, inside) };
+  });
+  const areAdjacent = windows.every(({ start }, at) => start === (windows[at - 1]?.stop ?? start));
+  if (call.function === "integral" && areAdjacent) return integralsIn(call, filled, nearly);
+  return filled.map((window) => aggregated(call, window.rows, nearly));
+}
+
+function inputRows(call: Call, inputs: readonly Expression[], rows: readonly Row[]): AggregatedRow[] {
+  const name = call.function;
   const counts = (row: Row) => name === "count_if" || valueIn(inputs.at(-1) as Expression, row).value !== null;
-  if (ORDERED.includes(name)) requireInterchangeable(rows.filter(counts), inputs);
+  if (ORDERED.includes(name) || countsRuns(call)) requireInterchangeable(rows.filter(counts), inputs);
   const all = rows.map((row) => ({ time: row.time, inputs: inputs.map((input) => valueIn(input, row)) }));
   if (name === "time_of_min" || name === "time_of_max") requireNoRoundedTie(all, name === "time_of_max" ? 1 : -1);
   return all;
@@ -190,12 +242,13 @@ function windowsOfQuery(
   statement: SelectStatement,
   zone: string,
   selected: () => readonly TagSet[],
+  series: readonly Series[],
 ): readonly Window[] {
   const { groupBy, groupByClock } = statement;
   if (groupBy !== undefined) return windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside;
   if (groupByClock === undefined) return [ALL_TIME];
   const firsts = selected().flatMap(({ rows }) => rows[0]?.time ?? []);
-  return clockWindows(statement, zone, firsts.sort((a, b) => (a < b ? -1 : 1))[0]);
+  return clockWindows(statement, zone, firsts.sort((a, b) => (a < b ? -1 : 1))[0], endOf(statement, series));
 }
 
 function hasPointInRange(rows: readonly Row[], { statement: { groupBy }, windows }: Resolved): boolean {

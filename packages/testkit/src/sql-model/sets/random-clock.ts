@@ -5,6 +5,7 @@ import type { Question } from "../random-selects.ts";
 import type { RandomData } from "../random-series.ts";
 import type { Subject } from "../subject.ts";
 import { withTagCondition } from "../tag-questions.ts";
+import type { SetRules } from "./expected-sets.ts";
 import { Unspecified } from "./unspecified.ts";
 
 export interface ClockOptions {
@@ -15,12 +16,12 @@ export interface ClockOptions {
 const MOST_TRIES = 2000;
 
 /** Draws queries until the manual determines the result of one. */
-export function specified(data: RandomData, draw: () => Question | undefined): Asked {
+export function specified(data: RandomData, draw: () => Question | undefined, rules: SetRules = {}): Asked {
   for (let tried = 0; tried < MOST_TRIES; tried++) {
     try {
       const question = draw();
       if (question === undefined) continue;
-      const asked = { question, data };
+      const asked = { question, data, rules };
       expectedOf(asked);
       return asked;
     } catch (error) {
@@ -68,6 +69,7 @@ export function randomBounds(dice: Dice, { times, unit }: Subject, { knowsNow }:
   const to = from + BigInt(dice.below(60) - 1) * unit;
   const test = (name: "<" | "<=" | ">" | ">=", value: bigint) =>
     callOf(name, [{ kind: "time" }, { kind: "constant", value: { kind: "integer", value } }]);
+  if (knowsNow && from < 1000n && dice.chance(0.25)) return [];
   return [
     ...(dice.chance(0.25) ? [] : [test(dice.pick([">", ">="] as const), from)]),
     ...(knowsNow && dice.chance(from < 1100n ? 0.4 : 0.03) ? [] : [test(dice.pick(["<", "<="] as const), to)]),

@@ -11,13 +11,14 @@ import { isChosen, randomTagCondition } from "../random-tags.ts";
 import { matching, seriesTexts } from "../selects.ts";
 import type { Subject } from "../subject.ts";
 import { rangeOf } from "./clock-windows.ts";
+import type { SetRules } from "./expected-sets.ts";
 import { type ClockOptions, specified, withClock } from "./random-clock.ts";
 import { CONFLICTING, randomKey, SET_MEASUREMENTS } from "./random-set-data.ts";
 
 const WILDCARDS = ["root.**", "root.**", "root.*.cpu.**", "root.a.**", "root.*.*.*"];
 
 /** Draws a SELECT with ALIGN BY TAGS over the data of `randomSetData`. */
-export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOptions): Asked {
+export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOptions & SetRules): Asked {
   const subject: Subject = {
     devices: [...new Set(data.series.map(({ device }) => device))],
     wildcards: WILDCARDS,
@@ -30,15 +31,17 @@ export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOp
   // The kind is drawn once, so that kinds whose results are often unspecified do not become rare.
   const outline = { isAggregated: dice.chance(0.6), byDevice: true, devices: 1, levelShare: 0, timeShare: 0.3 };
   const looksBack = dice.chance(0.15);
-  return specified(data, () => {
+  const { mixesSets = false } = options;
+  const draw = (): Question | undefined => {
     const from = dice.chance(0.75) ? [dice.pick(WILDCARDS)] : randomPaths(dice, subject);
     const drawn = selectWith(dice, subject, { ...outline, from, isPlain: dice.chance(0.4) });
     if (drawn.grouping?.kind === "rows") return undefined;
     const hasClock = drawn.grouping !== undefined && dice.chance(0.5);
     const question = withSets(dice, looksBack ? withPrecedingRows(dice, drawn) : drawn);
-    if (!isAllowed(question, data)) return undefined;
+    if (!isAllowed(question, data, mixesSets)) return undefined;
     return hasClock ? withClock(dice, question, subject, options) : question;
-  });
+  };
+  return specified(data, draw, { mixesSets });
 }
 
 /** The paths may overlap. */
@@ -102,12 +105,13 @@ function partsOf(expression: Expression): readonly Expression[] {
 }
 
 /** False for queries that are refused, and for those whose result depends on the type of a series that does not exist. */
-function isAllowed(question: Question, data: RandomData): boolean {
+function isAllowed(question: Question, data: RandomData, mixesSets: boolean): boolean {
   const { items, having, where, tagCondition, from, clauses, isAggregated } = question;
   const parts = [...items, ...(having ? [having] : [])].flatMap(partsOf);
   const calls = parts.filter((part) => part.kind === "call");
-  // `lag` of a series treats each device of a set separately.
-  if (calls.some(({ function: name }) => entryOf(name).kind === "choice" || name === "lag")) return false;
+  // Only Ringtide's SQL has `lag`.
+  if (calls.some(({ function: name }) => entryOf(name).kind === "choice" || (mixesSets && name === "lag")))
+    return false;
   const tests = where === undefined ? [] : partsOf(where);
   const namesIn = (all: readonly Expression[]) =>
     all.flatMap((part) => (part.kind === "series" && !part.path.isTag ? [part.path.text] : []));

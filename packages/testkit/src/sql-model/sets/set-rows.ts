@@ -10,6 +10,8 @@ export interface TagSet {
   /** The value of each key, or the empty string. */
   readonly values: readonly string[];
   readonly rows: readonly Row[];
+  /** The same rows by device. */
+  readonly devices: readonly (readonly Row[])[];
 }
 
 /** What the expressions of a query with ALIGN BY TAGS read. */
@@ -54,11 +56,17 @@ export function readSets(statement: SelectStatement, expressions: readonly Expre
     const where = statement.where && withTagColumns(withInverseTests(statement.where));
     return Array.from(ofSets.values(), (members): TagSet => {
       const devices = [...Map.groupBy(members, ({ device }) => device).values()];
-      const rows = devices.flatMap((own) => rowsOfDevice(own, { where, byPath, types }));
-      return { values: valuesOf(members[0] as Series), rows: rows.sort((a, b) => Math.sign(Number(a.time - b.time))) };
+      const rows = devices.map((own) => interleaved([rowsOfDevice(own, { where, byPath, types })]));
+      return { values: valuesOf(members[0] as Series), rows: interleaved(rows), devices: rows };
     }).sort(bySetValues);
   };
   return { find, types, sets };
+}
+
+export function interleaved<Timed extends { readonly time: bigint | undefined }>(
+  lists: readonly (readonly Timed[])[],
+): readonly Timed[] {
+  return lists.flat().sort((a, b) => Math.sign(Number((a.time ?? 0n) - (b.time ?? 0n))));
 }
 
 const knownTags = new WeakMap<Series, ReadonlyMap<string, string>>();
