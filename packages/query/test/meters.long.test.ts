@@ -78,6 +78,7 @@ function meterPlant(dice: Dice, scale: TimeScale): Plant {
     faultyMeter(dice, shape),
     faultyMeter(dice, { ...shape, resetEvery: 40 }),
     signal(() => dice.below(50)),
+    signal((time) => 500 + time / 100 + (time % 130 < time / 10 ? dice.pick([1, 1, 1, 1, 1, 1, 1, 1, 1, 300]) : 0)),
     signal((time) => (1e5 + time) * (time % 170 < 100 ? dice.below(15) / 15 : 1)),
     signal((time) => (dice.chance(0.1) ? 0 : 500 + time)).filter(() => dice.chance(0.02)),
   ].map((readings, at) => seriesOf(at, readings, scale.origin, scale.unit));
@@ -249,8 +250,8 @@ it.each([
   { name: "a spike that has not ended", values: [...counting(500, 40), 5000], step: "890 to 5000" },
   {
     name: "a replacement after idle time",
-    values: [...counting(500, 40, 1), ...counting(540, 900, 0), ...counting(8000, 40, 1)],
-    step: "540 to 8000",
+    values: [...counting(500, 40, 1), ...counting(540, 900, 0), ...counting(1000, 40, 1)],
+    step: "540 to 1000",
   },
   {
     name: "a jump by a small part of the reading",
@@ -269,6 +270,19 @@ it.each([
       const allowed = await ask(cluster, `SELECT consumption(kwh, 'maxRate'='1e6/ms') FROM ${PLANT}.a.*`);
       expect(allowed.notes).not.toContain("warning");
     }
+});
+
+it.each([false, true])("a lasting decrease is subtracted with a warning (on the coordinator: %s)", async (isHere) => {
+  const cluster = clusterOf([...counting(8000, 40), ...counting(7000, 40)]);
+  cluster.computesHere = isHere;
+  expect(await ask(cluster, `SELECT consumption(kwh) FROM ${PLANT}.a.*`)).toEqual({
+    values: [-610],
+    notes: expect.stringMatching(/^warning: .* goes from 8390 to 7000, .*correction.*maxRate/),
+  });
+  expect(await ask(cluster, `SELECT consumption(kwh, 'maxRate'='20/ms') FROM ${PLANT}.a.*`)).toEqual({
+    values: [780],
+    notes: expect.stringContaining("(drop: 1)"),
+  });
 });
 
 it("does not buffer the rows of other series between a meter's last reading and the range", async () => {

@@ -61,6 +61,11 @@ export function noteOnOldestReadings({ count, place }: FindingSummary): Note {
 }
 
 export function warningOnSteps({ run, count, example, place }: FindingSummary): Note {
+  const [before = 0, after = 0] = example.values;
+  if (after < before)
+    return warningNote(
+      `consumption may be wrong: ${place} ${shownStep(run, example) ?? "decreases"}, which counts as the correction of an earlier error (${count} in total). If the meter was replaced, set 'maxRate' to its highest real rate`,
+    );
   return warningNote(
     `consumption may be too high: ${place} ${shownStep(run, example) ?? "rises"}, far more than the steps around it (${count} in total). Check these readings, and set 'maxRate' to the meter's highest real rate`,
   );

@@ -6,15 +6,17 @@ import { InputRows } from "../../functions/accumulator.ts";
 import { doublesOf } from "../../functions/numbers.ts";
 import { earlier, later } from "../../ranges.ts";
 
-/** How many levels on each side show what is normal for a meter. */
+/** How many levels on each side show what is normal for a steady meter, and for one that is not steady. */
 export const NEIGHBORS = 8;
+export const NEARBY_LEVELS: number = 2 * NEIGHBORS;
 /** The most levels in a spike, and between two accepted levels. */
-export const MAX_SPIKE_LEVELS = 8;
+export const MAX_SPIKE_LEVELS = 16;
 export const MAX_WRONG_LEVELS = 64;
 /** No rule looks across the middle of this many ordinary steps. */
 export const STEADY_STEPS = 2 * NEIGHBORS;
 /** No level that is further away affects a step. This adds up the reach of the rules for spikes, dips and steps. */
-export const REACH: number = MAX_SPIKE_LEVELS + 2 * MAX_WRONG_LEVELS + 3 * (NEIGHBORS + 1) + STEADY_STEPS;
+export const REACH: number =
+  MAX_SPIKE_LEVELS + NEIGHBORS + 2 * MAX_WRONG_LEVELS + 3 * (NEARBY_LEVELS + 1) + STEADY_STEPS;
 
 /** An ordinary step adds at most this fraction of the reading. */
 const ORDINARY_GROWTH = 0.05;
@@ -24,6 +26,11 @@ const LONG_OUTAGE_READINGS = 16_384;
 
 export function isOrdinaryStep(from: number, to: number): boolean {
   return to > from && to - from <= ORDINARY_GROWTH * Math.abs(from);
+}
+
+/** True if the higher reading is more than twice the lower one. */
+export function isFarApart(lower: number, higher: number): boolean {
+  return higher - lower > Math.abs(higher) / 2;
 }
 
 /** No rule looks across a long level, which bounds the readings that a query needs from outside its range. */

@@ -53,6 +53,9 @@ const LATER_ROWS = 256;
 /** The numbers in a span: its start, its end, and an amount or a defect. */
 const SPAN = 3;
 
+/** `meter_defect` also lists the decreases that count. */
+const LISTED = [...DEFECTS, "correction"];
+
 /** Keeps the steps or the defects of one meter until rows ask for them, which they must do in time order. */
 class MeterSpans implements MeterSink {
   readonly meter: Meter;
@@ -76,6 +79,7 @@ class MeterSpans implements MeterSink {
 
   step(start: number, end: number, amount: number): void {
     if (!this.#listsDefects) this.#add(start, end, amount);
+    else if (amount < 0) this.#add(end, end, DEFECTS.length);
   }
 
   defect(defect: number, first: number, last: number, count: number): void {
@@ -119,7 +123,7 @@ class MeterSpans implements MeterSink {
   defectAt(time: number): string | undefined {
     const spans = this.#spans;
     const at = this.#seek(time);
-    return at < spans.length && (spans[at] as number) <= time ? DEFECTS[spans[at + 2] as number] : undefined;
+    return at < spans.length && (spans[at] as number) <= time ? LISTED[spans[at + 2] as number] : undefined;
   }
 
   #add(start: number, end: number, value: number): void {

@@ -6,18 +6,27 @@
 import type { Holding } from "@ringtide/sql";
 import { lowerBound } from "@ringtide/tsfile";
 import { DOUBTFUL_IF_ORDINARY, isDoubtfulStep, minDoubtfulStep, stepTo } from "./doubtful-steps.ts";
-import { isOrdinaryStep, Levels, NEIGHBORS, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
+import {
+  isOrdinaryStep,
+  Levels,
+  NEARBY_LEVELS,
+  NEIGHBORS,
+  type PackedLevels,
+  REACH,
+  type Readings,
+  STEADY_STEPS,
+} from "./levels.ts";
 import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
 
 /** Receives a meter's results in time order. */
 export interface MeterSink {
   /** The steps between `time` and the returned time may be passed as one. */
   boundaryAfter(time: number): number;
-  /** The meter has counted a positive amount in [start, end). */
+  /** The meter has counted an amount in [start, end). It is negative if the meter has corrected its reading. */
   step(start: number, end: number, amount: number): void;
   /** `count` readings in [first, last] have a defect, which is a position in DEFECTS. */
   defect(defect: number, first: number, last: number, count: number): void;
-  /** The step in [start, end) between two readings counts, although it may be a defect. */
+  /** The step in [start, end) between two readings counts, although it is large or negative. */
   doubtfulStep(start: number, end: number, before: number, after: number): void;
 }
 
@@ -180,7 +189,7 @@ export class Meter {
       if (RULES.marks[to] !== ACCEPTED) this.#ignore(to, RULES.marks[to] as number);
       else if (from >= 0) {
         // Ordinary steps count too: they may have been taken for a spike before the neighbors were known.
-        this.#noteRevision(from, to, Math.min(last, to + NEIGHBORS));
+        this.#noteRevision(from, to, Math.min(last, to + NEARBY_LEVELS));
         this.#passStep(from, to, (values[to] as number) - (values[from] as number));
         to = this.#passIncreases(to, until, last);
       } else if (to > first + 1 || LEVELS.isLong(first)) this.#reject(to, GAP);
@@ -205,7 +214,7 @@ export class Meter {
     }
     if (to === from) return from;
     for (let level = from; level < to && (lasts[level] as number) < this.revisedFrom; level++)
-      this.#noteRevision(level, level + 1, Math.min(last, level + 1 + NEIGHBORS));
+      this.#noteRevision(level, level + 1, Math.min(last, level + 1 + NEARBY_LEVELS));
     const minDoubtful = minDoubtfulStep(LEVELS, from, to);
     for (let level = from; level < to; level++) {
       const amount = (values[level + 1] as number) - (values[level] as number);
@@ -219,17 +228,17 @@ export class Meter {
     const amount = difference < 0 ? RULES.amountOfDecrease(from, to, this.#holding) : difference;
     if (Number.isNaN(amount)) this.#reject(to, DROP);
     else if (difference > 0 && this.#holding.maxRate === undefined && RULES.isJump(from, to)) this.#reject(to, JUMP);
-    else if (amount > 0 && !this.#rejects(from, to, amount)) {
+    else if (amount !== 0 && !this.#rejects(from, to, amount)) {
       this.#checkSize(from, to, amount);
       this.#sink.step(LEVELS.lasts[from] as number, LEVELS.firsts[to] as number, amount);
     }
   }
 
-  /** Reports a doubtful step, unless `maxRate` explains it without the idle time before it. */
+  /** Reports a correction, and a doubtful step unless `maxRate` explains it without the idle time before it. */
   #checkSize(from: number, to: number, amount: number): void {
     const { firsts, lasts, values } = LEVELS;
     const { maxRate = 0 } = this.#holding;
-    if (amount > maxRate * LEVELS.gap(from, to) && isDoubtfulStep(LEVELS, from, to, amount))
+    if (amount < 0 || (amount > maxRate * LEVELS.gap(from, to) && isDoubtfulStep(LEVELS, from, to, amount)))
       this.#sink.doubtfulStep(
         lasts[from] as number,
         firsts[to] as number,
@@ -242,7 +251,8 @@ export class Meter {
   #defectOf(from: number, to: number, amount: number): number {
     const { maxAge, maxRate } = this.#holding;
     if (LEVELS.gap(from, to) > maxAge) return GAP;
-    return maxRate !== undefined && amount > maxRate * LEVELS.elapsed(from, to) ? JUMP : ACCEPTED;
+    if (maxRate === undefined || Math.abs(amount) <= maxRate * LEVELS.elapsed(from, to)) return ACCEPTED;
+    return amount > 0 ? JUMP : DROP;
   }
 
   #rejects(from: number, to: number, amount: number): boolean {

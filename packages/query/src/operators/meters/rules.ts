@@ -1,13 +1,23 @@
 /*
- * Decides which levels of a meter are wrong, and what the steps between the others count. Spikes are found first, then
- * dips, then the steps. A rule sees the results of earlier rules but not its own, so a decision depends only on the
- * levels within REACH, and not on where a scan began.
+ * Decides which levels of a meter are wrong, and what the steps between the others count.
+ *
+ * A step is the difference between two accepted levels, and may be negative. The steps add up to the last reading minus
+ * the first, whichever levels are ignored, so an error that ends cancels out even if no rule finds it. Only resets and
+ * replacements break this sum. Spikes and dips are ignored so that they are not taken for those, and so that they do not
+ * move consumption between windows. In doubt, a decrease is a reset, as for `increase`.
+ *
+ * Spikes are found first, then dips, then the steps. A rule sees the results of earlier rules but not its own, so a
+ * decision depends only on the levels within REACH, and not on where a scan began.
  */
 
 import type { Holding } from "@ringtide/sql";
-import { isOrdinaryStep, type Levels, MAX_SPIKE_LEVELS, MAX_WRONG_LEVELS, NEIGHBORS } from "./levels.ts";
+import { isFarApart, isOrdinaryStep, type Levels, MAX_SPIKE_LEVELS, MAX_WRONG_LEVELS, NEIGHBORS } from "./levels.ts";
+import { COUNTING_STEPS, EXCESSIVE, IMPLAUSIBLE, IMPOSSIBLE, NearbySteps, UNUSUAL } from "./nearby-steps.ts";
 
-/** The results of `meter_defect`. The first three are ignored readings, and the others are steps that do not count. */
+/**
+ * The results of `meter_defect`. The first three are ignored readings, and the others are steps that do not count.
+ * Replicas send these positions to the coordinator.
+ */
 export const DEFECTS = ["invalid", "spike", "dip", "drop", "jump", "gap"] as const;
 export const INVALID = 0;
 const SPIKE = 1;
@@ -17,67 +27,56 @@ export const JUMP = 4;
 export const GAP = 5;
 export const ACCEPTED = 6;
 
-/** A step is unusual if it exceeds this many times the steps around it. */
-const UNUSUAL = 3;
-/** A lasting increase must exceed this many times the steps around it to be rejected, because loads vary widely. */
-const IMPOSSIBLE = 1000;
-/** The same among erratic readings. */
-const NOISE = 100;
-/** Two readings are close, or very close, if they differ by less than this fraction. */
-const CLOSE = 0.1;
-const VERY_CLOSE = 0.001;
-/** A counter up to this value may well reach the same value again after a reset. */
-const SMALL_COUNT = 100;
-/** This many increases show that a meter is counting. */
-const COUNTING_STEPS = 5;
+/** A rollover is plausible if it skips at most this fraction of the counter's range. */
+const NEAR_ROLLOVER = 0.1;
+
+/** For two readings that are far apart. It holds in both directions, so that both ends of a long error are alike. */
+function isReplacement(lower: number, higher: number, step: number): boolean {
+  return higher - lower > IMPOSSIBLE * step || lower > EXCESSIVE * step;
+}
 
 export class MeterRules {
   /** For each level, its defect or ACCEPTED. */
   readonly marks: Uint8Array;
   readonly #levels: Levels;
   readonly #values: Float64Array;
-  /** For `mark`: the levels that are not above the previous one. This includes the steps to and from NaN. */
-  readonly #decreases: Int32Array;
+  readonly #nearby: NearbySteps;
+  /** For `mark`: the valid levels whose next valid level is lower. */
+  readonly #peaks: Int32Array;
   /** The first and the last level that the rules may see. */
   #first = 0;
   #last = 0;
-  #hasFalls = false;
-  /** The increases that `#findNeighbors` has found. */
-  readonly #steps = new Float64Array(2 * NEIGHBORS);
-  readonly #rates = new Float64Array(2 * NEIGHBORS);
-  #stepCount = 0;
-  #maxValueBefore = 0;
 
   constructor(levels: Levels) {
     this.#levels = levels;
     this.#values = levels.values;
-    this.#decreases = new Int32Array(levels.values.length);
+    this.#peaks = new Int32Array(levels.values.length);
     this.marks = new Uint8Array(levels.values.length);
+    this.#nearby = new NearbySteps(levels, this.marks);
   }
 
   /** Marks the wrong ones among the levels [first, last]. The other methods then refer to these levels. */
   mark(first: number, last: number): void {
     const values = this.#values;
     const marks = this.marks;
-    const decreases = this.#decreases;
+    const peaks = this.#peaks;
     this.#first = first;
     this.#last = last;
+    this.#nearby.limitTo(first, last);
     let count = 0;
-    for (let level = first; level <= last; level++) {
-      marks[level] = Number.isNaN(values[level]) ? INVALID : ACCEPTED;
-      if (level > first && !((values[level] as number) > (values[level - 1] as number))) decreases[count++] = level;
+    for (let level = first, previous = first; level <= last; level++) {
+      const value = values[level] as number;
+      marks[level] = Number.isNaN(value) ? INVALID : ACCEPTED;
+      if (value < (values[previous] as number) && level - previous <= MAX_WRONG_LEVELS) peaks[count++] = previous;
+      if (!Number.isNaN(value)) previous = level;
     }
-    // A spike ends with a decrease, and a dip begins with one or with a spike, so most levels need no search.
-    this.#hasFalls = false;
-    for (let at = 0, from = first; at < count; at++) {
-      const level = decreases[at] as number;
-      this.#hasFalls ||= this.#countFalls(level - 1, level) > 0;
-      for (from = Math.max(from, level - 1 - MAX_SPIKE_LEVELS); from < level - 1; from++) this.#markSpikesAfter(from);
-    }
-    for (let at = 0, from = first; at < count; at++) {
-      const level = decreases[at] as number;
-      for (from = Math.max(from, level - 1 - MAX_SPIKE_LEVELS); from < Math.min(level, last - 1); from++)
-        if (this.#isKept(from, DIP)) this.#markDipAfter(from);
+    for (let at = 0; at < count; at++) this.#markSpikeUntil(peaks[at] as number);
+    for (let at = 0; at < count; at++) {
+      // A dip may follow a spike.
+      let from = peaks[at] as number;
+      const earliest = Math.max(first, from - MAX_SPIKE_LEVELS);
+      while (from > earliest && !this.#isKept(from, DIP)) from--;
+      if (this.#isKept(from, DIP)) this.#markDipAfter(from);
     }
   }
 
@@ -88,80 +87,47 @@ export class MeterRules {
     return -1;
   }
 
-  /** True if an increase is a change of the meter or of its unit, rather than consumption. */
+  /** True if an increase is a replacement of the meter or the opposite of a `drop`, rather than consumption. */
   isJump(from: number, to: number): boolean {
     const before = this.#values[from] as number;
     const after = this.#values[to] as number;
-    if (this.#hasFalls && this.#isNoise(from, to, after - before, this.#elapsed(from, to))) return true;
+    if (!isFarApart(before, after)) return false;
+    const amount = after - before;
     // Usually the next step is enough to accept this one.
     const next = to < this.#last && this.marks[to + 1] === ACCEPTED ? (this.#values[to + 1] as number) : after;
-    if (before >= 0 && next - after >= (after - before) / IMPOSSIBLE) return false;
-    return !isOrdinaryStep(before, after) && this.#dwarfsNeighbors(from, to);
-  }
-
-  #elapsed(from: number, to: number): number {
-    return (this.#values[from] as number) <= 0 ? this.#levels.gap(from, to) : this.#levels.elapsed(from, to);
-  }
-
-  #dwarfsNeighbors(from: number, to: number): boolean {
-    const before = this.#values[from] as number;
-    const after = this.#values[to] as number;
-    const limit = (after - before) / IMPOSSIBLE;
-    this.#findNeighbors(from, to, ACCEPTED);
-    if (before < 0 && after >= 0 && (this.#stepCount === 0 || this.#isUnusual(after - before))) return true;
-    if (this.#stepCount === 0) return before >= 1 && limit > before;
-    if (this.#countStepsBelow(limit) < this.#stepCount) return false;
+    if (before >= 0 && IMPLAUSIBLE * (next - after) >= amount) return false;
+    const nearby = this.#nearby;
+    nearby.measure(from, to, ACCEPTED);
+    const most = nearby.most(this.#levels.gap(from, to));
+    // A negative reading before a positive one is an error code.
+    if (before < 0) return after >= 0 && amount > UNUSUAL * most;
+    if (nearby.count === 0) return before >= 1 && amount > IMPOSSIBLE * before;
     // A frozen reading may catch up for all the time in which it has not changed.
-    return limit > this.#rateAt(1) * Math.max(this.#levels.gap(from, to), this.#elapsed(from, to) / NOISE);
-  }
-
-  /** Returns what the meter has counted across a rollover or since a reset, or NaN if the decrease is neither. */
-  amountOfDecrease(from: number, to: number, { rollover, maxRate }: Holding): number {
-    const before = this.#values[from] as number;
-    const after = this.#values[to] as number;
-    if (after < 0 || after > (1 - CLOSE) * before) return Number.NaN;
-    this.#findNeighbors(from, to, ACCEPTED);
-    const gap = this.#levels.gap(from, to);
-    const plausible = (maxRate ?? UNUSUAL * this.#usualRate()) * gap;
-    const wrapped = rollover - before + after;
-    if (before <= rollover && wrapped <= Math.max(plausible, CLOSE * rollover)) return wrapped;
-    // A logger that averages its samples records a value between the last reading and 0.
-    const keepsFalling = to < this.#last && this.marks[to + 1] === ACCEPTED && this.#values[to + 1] === 0;
-    return after <= plausible && !keepsFalling && !this.#isNoise(from, to, after, gap) ? after : Number.NaN;
+    if (before > 0 && amount <= nearby.most(this.#levels.elapsed(from, to))) return false;
+    return isReplacement(before, after, most);
   }
 
   /**
-   * True for a step among erratic readings that dwarfs the meter's real steps. This catches a dip that is too long or has
-   * not ended yet, where the nearest steps are wrong too.
+   * Returns what the meter has counted across a rollover or since a reset. Any other decrease is a correction with a
+   * negative amount, or NaN if it is a `drop`.
    */
-  #isNoise(from: number, to: number, amount: number, elapsed: number): boolean {
-    if (!this.#hasFalls || this.#countFalls(from - NEIGHBORS, to + NEIGHBORS) === 0) return false;
-    const values = this.#values;
-    const last = Math.min(this.#last, to + MAX_WRONG_LEVELS);
-    const floor = (1 - CLOSE) * (values[to] as number);
-    let smallInSequence = 0;
-    let tinySteps = 0;
-    for (let level = Math.max(this.#first, from - MAX_WRONG_LEVELS); level < last; level++) {
-      const value = values[level] as number;
-      const step = (values[level + 1] as number) - value;
-      const limit = amount * Math.min(1, this.#levels.gap(level, level + 1) / elapsed);
-      const isSmall = value >= floor && step > 0 && step < limit / NOISE;
-      smallInSequence = isSmall ? smallInSequence + 1 : 0;
-      if (isSmall && step < limit / IMPOSSIBLE) tinySteps++;
-      if (Math.max(smallInSequence, tinySteps) === COUNTING_STEPS) return true;
+  amountOfDecrease(from: number, to: number, { rollover, maxRate }: Holding): number {
+    const before = this.#values[from] as number;
+    const after = this.#values[to] as number;
+    if (after === 0 && rollover === 0) return 0;
+    const gap = this.#levels.gap(from, to);
+    this.#nearby.measure(from, to, ACCEPTED);
+    const most = this.#nearby.most(gap);
+    if (after >= 0 && !isOrdinaryStep(after, before)) {
+      const plausible = maxRate === undefined ? UNUSUAL * most : maxRate * gap;
+      const wrapped = rollover - before + after;
+      if (before <= rollover && wrapped <= Math.max(plausible, NEAR_ROLLOVER * rollover)) return wrapped;
+      if (after <= plausible) return after;
     }
-    return false;
-  }
-
-  /** Counts the decreases that are too large for rounding, and too small for a reset. */
-  #countFalls(from: number, to: number): number {
-    let count = 0;
-    for (let level = Math.max(this.#first, from); level < Math.min(this.#last, to); level++) {
-      const before = this.#values[level] as number;
-      const after = this.#values[level + 1] as number;
-      if (after < before && after > before / NOISE && !isOrdinaryStep(after, before)) count++;
-    }
-    return count;
+    // The newest reading is more likely the start of a dip than the end of an error.
+    if (to === this.#last && this.#levels.counts[to] === 1) return Number.NaN;
+    const isDrop = isFarApart(after, before) && (before > IMPLAUSIBLE * after || isReplacement(after, before, most));
+    return isDrop ? Number.NaN : after - before;
   }
 
   /** True unless a rule before `rule` has marked the level. */
@@ -170,41 +136,83 @@ export class MeterRules {
   }
 
   /** A spike rises abruptly, and the meter then continues from where it was. It may be mixed with dips. */
-  #markSpikesAfter(from: number): void {
+  #markSpikeUntil(peak: number): void {
     const values = this.#values;
-    const before = values[from] as number;
-    const limit = Math.min(this.#last, from + 1 + MAX_SPIKE_LEVELS);
-    let lowest = Number.POSITIVE_INFINITY;
-    for (let to = from + 1; to <= limit; to++) {
+    const earliest = Math.max(this.#first, peak - MAX_SPIKE_LEVELS);
+    for (let to = peak + 1, tried = -1; to <= Math.min(this.#last, peak + NEIGHBORS); to++) {
       const after = values[to] as number;
-      if (!(after >= before && after < lowest)) continue;
-      if (Number.isFinite(lowest) && this.#isSpike(from, to, lowest))
+      const previous = values[to - 1] as number;
+      const isCounting = tried >= 0 && previous <= after && !isFarApart(previous, after);
+      if (isCounting || !(after > tried && after < (values[peak] as number))) continue;
+      tried = after;
+      for (let from = peak - 1, before = Number.NEGATIVE_INFINITY; from >= earliest; from--) {
+        const value = values[from] as number;
+        if (!(value <= after && value > before)) continue;
+        before = value;
+        if (!this.#isShifted(from, to) && !this.#isSpike(from, peak, to)) continue;
         for (let level = from + 1; level < to; level++)
           if ((values[level] as number) > after) this.marks[level] = SPIKE;
-      lowest = after;
+        return;
+      }
     }
   }
 
-  #isSpike(from: number, to: number, height: number): boolean {
-    const { counts } = this.#levels;
-    const before = this.#values[from] as number;
-    const after = this.#values[to] as number;
-    if (height - after <= after - before || this.#isUsualHeight(from, to, height)) return false;
-    // Where spikes are frequent or the meter is idle, the neighboring steps are spikes too.
-    const isIdle = (counts[from] as number) > 1 || (counts[to] as number) > 1;
-    const isSteep = (isIdle && !isOrdinaryStep(after, height)) || CLOSE * height > before;
-    if (isSteep && after - before < CLOSE * Math.min(before, height - before)) return true;
-    this.#findNeighbors(from, to, SPIKE);
-    if (this.#stepCount === 0) return before > 0;
-    // The last reading before a reset may follow a dip.
-    const highest = this.#maxValueBefore;
-    if (before <= 0 && height >= highest && !this.#isUnusual(CLOSE * (height - highest))) return false;
-    let first = from + 1;
-    while (!((this.#values[first] as number) >= height)) first++;
-    return this.#isUnusual(height - before) && height - before > this.#usualRate() * this.#levels.gap(from, first);
+  /** True if the levels in between are all too high by one amount, as with a misread digit. */
+  #isShifted(from: number, to: number): boolean {
+    const values = this.#values;
+    const after = values[to] as number;
+    const rise = (values[from + 1] as number) - (values[from] as number);
+    const mismatch = Math.abs(rise - ((values[to - 1] as number) - after));
+    if (!(UNUSUAL * mismatch < rise && (values[from + 1] as number) > after)) return false;
+    this.#nearby.measure(from, to, SPIKE);
+    const plausible = UNUSUAL * this.#nearby.most(this.#levels.gap(to - 1, to));
+    return mismatch < plausible && rise > plausible && after > plausible && !this.#continuesEarlier(from, from + 1);
   }
 
-  /** Tells a correct reading between two dips from a spike: most readings around it are then about as high. */
+  #isSpike(from: number, peak: number, to: number): boolean {
+    const values = this.#values;
+    const nearby = this.#nearby;
+    const before = values[from] as number;
+    const after = values[to] as number;
+    let top = from + 1;
+    while (!((values[top] as number) > after)) top++;
+    const rise = (values[top] as number) - before;
+    if (rise <= 2 * (after - before)) return false;
+    // Low readings other than 0 suggest that the meter has counted up again after a reset.
+    let lows = 0;
+    let intervals = 1;
+    for (let level = from + 1; level < to; level++) {
+      if ((values[level] as number) > 0 && (values[level] as number) < before) lows++;
+      intervals += this.#levels.counts[level] as number;
+    }
+    if (lows > 1) return false;
+    if (!nearby.measureRise(from, to, SPIKE)) {
+      if (lows > 0 || this.#continuesEarlier(from, peak) || this.#isUsualHeight(from, to, before + rise)) return false;
+      nearby.measure(from, to, SPIKE);
+    }
+    if (nearby.count === 0) return before > 0;
+    if (isFarApart(before, after) && after - before > IMPLAUSIBLE * intervals * nearby.median()) return false;
+    const most = nearby.most(Math.max(this.#levels.gap(from, top), this.#levels.gap(to - 1, to)));
+    if (before > UNUSUAL * most) return rise > UNUSUAL * most;
+    // The fall may be a reset, so the spike must be short and high. The largest step nearby may be another defect.
+    const median = nearby.median();
+    const isHigh = rise > IMPLAUSIBLE * most || (before > UNUSUAL * median && rise > EXCESSIVE * median);
+    return isHigh && to - from <= NEIGHBORS;
+  }
+
+  /** True if the peak returns to a reading from before `from`, which is then part of a dip. */
+  #continuesEarlier(from: number, peak: number): boolean {
+    for (let level = Math.max(this.#first, from - NEIGHBORS); level < from; level++) {
+      const value = this.#values[level] as number;
+      const step = (this.#values[peak] as number) - value;
+      // Error codes repeat too, but usually not for long.
+      const isHeld = (this.#levels.counts[level] as number) > COUNTING_STEPS;
+      if (step === 0 ? isHeld : step > 0 && IMPOSSIBLE * step < value) return true;
+    }
+    return false;
+  }
+
+  /** Tells correct readings after a dip from a spike: most readings around them are then about as high. */
   #isUsualHeight(from: number, to: number, height: number): boolean {
     const middle = ((this.#values[to] as number) + height) / 2;
     let balance = 0;
@@ -213,7 +221,7 @@ export class MeterRules {
       // Repeated zeros are more likely an outage than a confirmation, unless the spike rises from 0.
       const weight =
         value > 0 || this.#values[from] === 0 ? Math.min(NEIGHBORS, this.#levels.counts[level] as number) : 1;
-      if ((level <= from || level >= to) && value <= UNUSUAL * height) balance += value > middle ? weight : -weight;
+      if (value <= UNUSUAL * height) balance += value > middle ? weight : -weight;
     }
     return balance > 0;
   }
@@ -223,95 +231,59 @@ export class MeterRules {
     const before = this.#values[from] as number;
     const limit = Math.min(this.#last, from + 1 + MAX_WRONG_LEVELS);
     let to = from + 1;
-    while (to <= limit && (!this.#isKept(to, DIP) || (this.#values[to] as number) < before)) to++;
-    if (to === from + 1 || to > limit || this.#isReset(from, to)) return;
+    while (to <= limit && ((this.#values[to] as number) < before || !this.#isKept(to, DIP))) to++;
+    if (to > limit || this.#isReset(from, to)) to = this.#isAveraged(from + 1) ? from + 2 : from;
     for (let level = from + 1; level < to; level++) if (this.#isKept(level, DIP)) this.marks[level] = DIP;
   }
 
-  /** After a reset, a meter counts up to its earlier reading. After a dip, it returns there at once. */
+  /** A logger that averages its samples records one value between the last reading and the reset. */
+  #isAveraged(level: number): boolean {
+    if (level >= this.#last || this.#levels.counts[level] !== 1) return false;
+    const value = this.#values[level] as number;
+    const next = this.#values[level + 1] as number;
+    return value < (this.#values[level - 1] as number) && next >= 0 && isFarApart(next, value);
+  }
+
+  /** After a reset, a meter counts up from about 0. After a dip, it returns to its earlier reading at once. */
   #isReset(from: number, to: number): boolean {
-    const before = this.#values[from] as number;
-    let lowest = before;
-    let highest = before;
-    let steps = 0;
-    let largestStep = 0;
-    let largestGap = 0;
-    let highestAt = from;
-    for (let level = from + 1; level <= to; level++) {
-      if (!this.#isKept(level, DIP) || (this.#values[level] as number) < 0) continue;
-      const value = Math.min(before, this.#values[level] as number);
-      if (value < lowest && steps < COUNTING_STEPS) {
-        lowest = value;
-        highest = value;
-        steps = 0;
-        largestStep = 0;
-      } else if (value > highest) {
-        if (value - highest > largestStep) largestGap = this.#levels.gap(highestAt, level);
-        largestStep = Math.max(largestStep, value - highest);
-        highest = value;
-        steps++;
+    const values = this.#values;
+    const before = values[from] as number;
+    let lowestAt = from;
+    let lowestPositive = before;
+    // The largest step, and the most increases in a row, on the way back.
+    let rise = 0;
+    let riseGap = 0;
+    let increases = 0;
+    for (let level = from + 1, previous = from, inRow = 0; level <= to; level++) {
+      const value = Math.min(before, values[level] as number);
+      if (!this.#isKept(level, DIP) || value < 0) continue;
+      if (value < (values[lowestAt] as number)) lowestAt = level;
+      if (value > 0 && value < lowestPositive) lowestPositive = value;
+      const step = value - (values[previous] as number);
+      if (step !== 0) inRow = step > 0 ? inRow + 1 : 0;
+      increases = Math.max(increases, inRow);
+      if (step > rise) {
+        rise = step;
+        riseGap = this.#levels.gap(previous, level);
       }
-      if (value === highest) highestAt = level;
-    }
-    if (before <= 0 || lowest >= before / 2) return false;
-    const excess = (this.#values[to] as number) / before - 1;
-    this.#findNeighbors(from, to, DIP);
-    // Random readings can rise a few times too.
-    const isDoubtful = this.#countFalls(from, to) > 0 || this.#isUnusual(CLOSE * largestStep);
-    const isCounting = steps >= (isDoubtful ? 2 : 1) * COUNTING_STEPS;
-    // The step across a gap may be large without being abrupt.
-    const shareOfTime = largestGap / this.#levels.gap(from, to);
-    const isGradual =
-      steps >= 2 * NEIGHBORS
-        ? !this.#isUnusual(largestStep / NOISE)
-        : largestStep <= before * Math.max(1 / 2, UNUSUAL * shareOfTime);
-    if (isCounting && (isGradual || excess >= CLOSE)) return true;
-    // A part counter that is reset after each part alternates between 0 and 1.
-    if (steps === 1 ? excess < CLOSE && before !== 1 : excess < VERY_CLOSE && before > SMALL_COUNT) return false;
-    return this.#stepCount > 0 && !this.#isUnusual(steps === 1 ? UNUSUAL * largestStep : largestStep);
-  }
-
-  #isUnusual(step: number): boolean {
-    return 2 * this.#countStepsBelow(step / UNUSUAL) > this.#stepCount;
-  }
-
-  /** A high rate among the neighbors, but not the highest, which may be a defect too. */
-  #usualRate(): number {
-    return this.#rateAt(3 / 4);
-  }
-
-  #rateAt(quantile: number): number {
-    return this.#rates.subarray(0, this.#stepCount).sort()[Math.ceil(quantile * this.#stepCount) - 1] ?? 0;
-  }
-
-  #countStepsBelow(limit: number): number {
-    let count = 0;
-    for (let at = 0; at < this.#stepCount; at++) if ((this.#steps[at] as number) < limit) count++;
-    return count;
-  }
-
-  /** Finds the increases up to the level `from`, and from the level `to` on. */
-  #findNeighbors(from: number, to: number, rule: number): void {
-    this.#stepCount = 0;
-    this.#maxValueBefore = this.#addNeighbors(Math.max(this.#first, from - NEIGHBORS), from, rule);
-    this.#addNeighbors(to, Math.min(this.#last, to + NEIGHBORS), rule);
-  }
-
-  /** Returns the highest value. */
-  #addNeighbors(first: number, last: number, rule: number): number {
-    let highest = Number.NEGATIVE_INFINITY;
-    for (let level = first, previous = -1; level <= last; level++) {
-      if (!this.#isKept(level, rule)) continue;
-      const value = this.#values[level] as number;
-      const step = previous < 0 ? 0 : value - (this.#values[previous] as number);
-      // A negative reading before a positive one is an error code.
-      if (step > 0 && (value < 0 || step <= value)) {
-        this.#rates[this.#stepCount] = step / this.#levels.gap(previous, level);
-        this.#steps[this.#stepCount++] = step;
-      }
-      if (value > highest) highest = value;
       previous = level;
     }
-    return highest;
+    const lowest = values[lowestAt] as number;
+    if (lowestAt === from || isOrdinaryStep(lowest, before)) return false;
+    const isGradual = lowestPositive <= UNUSUAL * rise && UNUSUAL * rise < before - lowest;
+    if (isGradual && increases > NEIGHBORS) return true;
+    const nearby = this.#nearby;
+    const isSteady = nearby.measureRise(from, to, DIP) || nearby.hasTinySteps;
+    if (!isSteady) nearby.measure(from, to, DIP);
+    const plausible = UNUSUAL * nearby.most(this.#levels.gap(from, lowestAt));
+    const startsLow = lowestPositive <= plausible;
+    if (isGradual ? startsLow || !isSteady : startsLow && increases >= COUNTING_STEPS) return true;
+    if (nearby.count === 0) return !isSteady && (before <= 1 || increases > 1 || !this.#isClose(from, to));
+    return !nearby.hasTinySteps && lowest <= plausible && rise <= UNUSUAL * nearby.most(riseGap);
+  }
+
+  #isClose(from: number, to: number): boolean {
+    const before = this.#values[from] as number;
+    return this.#values[to] === before || isOrdinaryStep(before, this.#values[to] as number);
   }
 }
