@@ -8,13 +8,17 @@ function seriesOf(device: string, measurement: string, value: number): NaiveSeri
   return { device, measurement, type: DataType.DOUBLE, points: [{ time: BigInt(value % 20), value }] };
 }
 
-/** Every second host has `w`, and one device has no tag. */
+/** Every second host has `w`, one device has no tag, and `mixed` has two types. */
 function fleetOf(hosts: number): readonly NaiveSeries[] {
   const devices = Array.from({ length: hosts }, (_, host) => `root.site.cpu.host:h${host}`);
   return [
     ...devices.map((device, host) => seriesOf(device, "v", host)),
     ...devices.flatMap((device, host) => (host % 2 === 0 ? seriesOf(device, "w", host) : [])),
     ...[...devices, "root.site.cpu.spare"].map((device, host) => seriesOf(device, "u", host)),
+    ...devices.map((device, host) => ({
+      ...seriesOf(device.replace("cpu", "disk"), "mixed", host),
+      type: host % 2 === 0 ? DataType.INT32 : DataType.DOUBLE,
+    })),
   ];
 }
 
@@ -50,8 +54,14 @@ const RANGE = "([0, 20), 5ms)";
 describe.each([4, 300])("with %i hosts", (hosts) => {
   const cluster = new CountingCluster(hosts);
 
-  async function extraRequests({ items = "avg(v)", where = "", windows = "", rest = "" }): Promise<number> {
-    const select = `SELECT ${items} FROM root.site.cpu.** ${where}`;
+  async function extraRequests({
+    from = "root.site.cpu.**",
+    items = "avg(v)",
+    where = "",
+    windows = "",
+    rest = "",
+  }): Promise<number> {
+    const select = `SELECT ${items} FROM ${from} ${where}`;
     const grouped = await cluster.requestsOf(`${select} GROUP BY ${windows && `${windows},`} TAGS(host) ${rest}`);
     const aligned = await cluster.requestsOf(
       `${select} ${windows && `GROUP BY ${windows}`} ${rest} ALIGN BY TAGS(host)`,
@@ -87,6 +97,8 @@ describe.each([4, 300])("with %i hosts", (hosts) => {
     [{ items: "avg(v * w)" }, 4],
     // Aggregates of series and of expressions are separate queries.
     [{ items: "avg(v), avg(v * 2)" }, 4],
+    // The response shows mixed types, for which the columns are read instead.
+    [{ from: "root.site.disk.**", items: "max(mixed)" }, 3],
     // FILL looks for values before the range, which that of ALIGN BY TAGS does not.
     [{ windows: RANGE, rest: "FILL(previous)" }, 3],
   ])("%j sends at most %i more", async (form, maxRequests) => {
