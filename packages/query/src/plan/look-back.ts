@@ -80,10 +80,14 @@ export class EarlierPlans {
     context: PlanContext,
   ): RowsPlan {
     const { columnLimit, columnOffset, ...select } = this.#narrowed(partitions, range);
-    const firsts = windows?.map(({ from }) => from) ?? [];
-    const listed = windows && ({ kind: "listed", firsts, lasts: windows.map(({ to }) => to), labels: firsts } as const);
     const all = { ...select, descending: false, offset: 0, limit: undefined };
-    return planUntilFill(withParameters(all, { windows: listed }), context);
+    if (windows === undefined) return planUntilFill(all, context);
+    const firsts = windows.map(({ from }) => from);
+    const listed = { kind: "listed", firsts, lasts: windows.map(({ to }) => to), labels: firsts } as const;
+    // Each partition has points in few of the windows, and only tag sets can omit the others.
+    const shape = select.shape === "devices" ? "sets" : select.shape;
+    const sparse = { ...all, shape, setRules: { emptyWindows: "none" } } as const;
+    return planUntilFill(withParameters(sparse, { windows: listed }), context);
   }
 
   #withoutWindows(partitions: readonly string[], range: TimeRange, filters: boolean): BoundSelect {
