@@ -1,5 +1,5 @@
 import { hasSeparator, RingtideError } from "@ringtide/common";
-import { type IToken, tokenMatcher } from "chevrotain";
+import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { loadGrammar } from "./grammar/grammar.ts";
@@ -9,14 +9,18 @@ import { refusalOf } from "./grammar/refused.ts";
 import { type ScanOptions, scan } from "./grammar/scan.ts";
 import { isCutShort, type StoredReading } from "./grammar/stored-names.ts";
 import {
+  DateTime,
   explain,
   Fault,
   K,
   lengthOf,
   MAX_STATEMENT_LENGTH,
+  Percent,
   quote,
   RootPath,
   Semicolon,
+  Slash,
+  Star,
   shorten,
   Word,
 } from "./grammar/tokens.ts";
@@ -88,6 +92,7 @@ export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
 
 function parseTyped(sql: string, options: ParseOptions & ScanOptions): ParsedStatement {
   const { tokens, joined } = scan(sql, options);
+  if ((options.syntax ?? OWN_SYNTAX).refusesAmbiguity) refuseDatesAsFactors(tokens);
   if (!hasSeparator(sql) && !sql.includes("/*")) return parseTokens(tokens, options);
   const statement = orFault(() => parseTokens(tokens, options));
   if (statement instanceof Fault) throw withHint(statement, joined);
@@ -97,6 +102,21 @@ function parseTyped(sql: string, options: ParseOptions & ScanOptions): ParsedSta
     requireSameWhenStored(sql, tokens, options, statement.kind === "createAlert" || first !== undefined);
   if (first === undefined) return statement;
   return { ...statement, ambiguity: { note: noteOn(sql, joined), hint: hintOn(first) } };
+}
+
+const PRODUCT_SIGNS: ReadonlySet<TokenType | undefined> = new Set([Star, Slash, Percent]);
+
+/** `kw * 3600/12/24` would multiply by the ticks of a day in the year 3600. */
+function refuseDatesAsFactors(tokens: readonly IToken[]): void {
+  const isSign = (at: number): boolean => PRODUCT_SIGNS.has(tokens[at]?.tokenType);
+  const date = tokens.find(
+    ({ tokenType, image }, at) =>
+      tokenType === DateTime && /^[-/\d]+$/.test(image) && (isSign(at - 1) || isSign(at + 1)),
+  );
+  if (date === undefined) return;
+  const spaced = date.image.replaceAll(/[-/]/g, " $& ");
+  const message = `${quote(date.image)} is a date, which cannot be multiplied or divided: write ${spaced} for the calculation`;
+  throw new Fault("SQL_SEMANTIC", placeOf(date), message);
 }
 
 function withHint(fault: Fault, joined: readonly IToken[]): Fault {

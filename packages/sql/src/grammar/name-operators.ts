@@ -33,8 +33,8 @@ const MAX_SIGNS_IN_OPERAND = 16;
 const WILDCARD_COST = 1e5;
 const MISSING_COST = 1e10;
 
-/** Matches a sign, or skips what contains none: quoted names, `--` and `**`. No operator begins a node or precedes a dot. */
-const SIGNS = /"(?:[^"]|"")*"|`[^`]*`|-{2,}|\/\*|\*{2,}|((?<=[^.])[-+*/%](?!\.(?!\d)))/g;
+/** Matches a sign, or skips what contains none: quoted names, `--` and `**`. No operator precedes a dot, or follows one that does not end a number. */
+const SIGNS = /"(?:[^"]|"")*"|`[^`]*`|-{2,}|\/\*|\*{2,}|((?<=[^.]|(?:^|[-+*/%])\d+\.)[-+*/%](?!\.(?!\d)))/g;
 const CONSTANT_WORD = /^(?:time|timestamp|__endTime|true|false|nan|null)$/i;
 
 /** Returns the offsets of the characters of a path that could be operators. */
@@ -68,22 +68,25 @@ function* partsOf({ text, signs, mayBeName, startsWithKeyword, endsWithKeyword }
   for (let to = 1; to <= end; to++)
     for (let from = Math.max(to === end ? 1 : 0, to - 1 - MAX_SIGNS_IN_OPERAND); from < to; from++) {
       const part = text.slice((limits[from] as number) + 1, limits[to]);
+      const isFactor = /[*/%]/.test(text.charAt(limits[from] as number) + text.charAt(limits[to] as number));
       const isKeyword = (from === 0 && startsWithKeyword) || (to === end && endsWithKeyword);
       if (isKeyword || part === "") {
         // Of two adjacent operators, the second is unary.
         const fits = isKeyword || to === end || "+-".includes(text.charAt(limits[to] as number));
         if (fits && to === from + 1) yield { from, to, path: undefined };
-      } else if (isConstant(part)) yield { from, to, path: undefined };
+      } else if (isConstant(part, isFactor)) yield { from, to, path: undefined };
       // After a space, these characters would not begin a name.
       else if ((from === 0 || !/^[-+/%&]/.test(part)) && !(to === end && endsWithOperator))
         yield { from, to, path: pathOfText(part) };
     }
 }
 
-function isConstant(part: string): boolean {
+/** `isFactor` is true beside `*`, `/` or `%`, where `3600/12/24` is no date. */
+function isConstant(part: string, isFactor: boolean): boolean {
   const { numeric } = patternsFor(OWN_SYNTAX).paths;
   numeric.lastIndex = 0;
   const match = numeric.exec(part);
+  if (isFactor && match?.[1] !== undefined) return false;
   // In a calculation, the parser reads a duration as a name.
   return (match?.[0] === part && match[3] === undefined) || CONSTANT_WORD.test(part);
 }

@@ -35,6 +35,7 @@ import {
 } from "./tokens.ts";
 
 const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
+const FRACTION_BEFORE_SIGN = /\.\d{1,20}(?=[-+/%])/y;
 const BYTES = /[Xx]'[^']*'/y;
 
 export interface ScanOptions
@@ -323,7 +324,10 @@ function strangeAt(text: string, at: number): Fault {
     return new Fault("SQL_SYNTAX", { offset: at, length: 2 }, "the comment that begins here is not closed with */");
   const strange = String.fromCodePoint(text.codePointAt(at) ?? 0);
   const shown = /[\p{C}\p{Z}]/u.test(strange) ? `with code ${strange.codePointAt(0)}` : quote(strange);
-  return new Fault("SQL_SYNTAX", { offset: at, length: strange.length }, `unexpected character ${shown}`);
+  // In `.5-a`, the digits continue like a name.
+  const fraction = matchAt(FRACTION_BEFORE_SIGN, text, at);
+  const advice = fraction === undefined ? "" : `: write 0${fraction}`;
+  return new Fault("SQL_SYNTAX", { offset: at, length: strange.length }, `unexpected character ${shown}${advice}`);
 }
 
 function matchAt(pattern: RegExp, text: string, at: number): string | undefined {
