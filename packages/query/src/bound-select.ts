@@ -75,7 +75,7 @@ interface SubqueryInput {
 }
 
 /** The subqueries of InfluxQL, which have the shape `sets`. The statement's series name their fields and tags. */
-export interface FieldsInput extends Subqueries<BoundSelect> {
+interface FieldsInput extends Subqueries<BoundSelect> {
   readonly of: "fields";
 }
 
@@ -97,7 +97,7 @@ export type PartitionBy =
  * - `devices`: the rows of one device after another.
  * - `sets`: the rows of one tag set after another. LIMIT counts in each, and SLIMIT counts the sets.
  */
-export type Shape = "columns" | "pivot" | "devices" | "sets";
+type Shape = "columns" | "pivot" | "devices" | "sets";
 
 /** The options of the shape `sets`. */
 export type SetRules = Omit<AlignByTags<never, Expression>, "keys" | "subqueries">;
@@ -108,7 +108,7 @@ export interface RangeWindows extends Omit<GroupByTime, "start" | "end"> {
 }
 
 /** GROUP BY time(…). */
-export interface ClockWindows extends GroupByClock {
+interface ClockWindows extends GroupByClock {
   readonly kind: "clock";
 }
 

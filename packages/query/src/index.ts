@@ -17,6 +17,7 @@ export {
 export { parseWithCatalog } from "./bind/ambiguous-names.ts";
 export { holdsValues as usesHeldValues } from "./bind/clauses.ts";
 export { countSeries } from "./bind/mixed-types.ts";
+export { PlainNames } from "./bind/plain-names.ts";
 export { resolveSelectQuotes } from "./bind/quoted-names.ts";
 export { readPaths } from "./bind/read-paths.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";

@@ -87,6 +87,7 @@ describe("operators without spaces", () => {
       "s*~/~2",
       "a~-~b AS a-b",
     ],
+    ...["1.~-~a", "a~*~1.~-~b", "a~*~3600~/~12~/~24", "a~*~1000~/~60~/~60", "a~%~1000~-~10~-~1"],
     "a~*~CASE WHEN b~-~c > 0 THEN~-~1 ELSE a~+~1 END~*~2",
   ])("are arithmetic in SELECT %s", (item) => expectSameAsSpaced(`SELECT ${item} FROM root.x.d`));
 
@@ -149,10 +150,15 @@ describe("operators without spaces", () => {
     );
   });
 
+  it.each(["a * 3600/12/24", "3600/12/24*a", "(a + b)/1000-10-1"])("do not multiply a date: %s", async (item) => {
+    expect(await errorOf(`SELECT ${item} FROM root.x.d`)).toMatch(/^SQL_SEMANTIC .* is a date, .* write \d+ [/-] \d+ /);
+  });
+
   it("report an error in the text as it was typed", async () => {
     expect(await errorOf("SELECT a*b+c, nope(a-b) FROM root.x.d")).toMatch(
       /line 1:15: unknown function 'nope'.*\nSELECT a\*b\+c, nope\(a-b\) FROM root.x.d\n {14}\^{4}$/,
     );
+    expect(await errorOf("SELECT .5-a FROM root.x.d")).toContain("unexpected character '.': write 0.5\n");
     expect(await errorOf("SELECT tmp*1.8 FROM root.x.d ALIGN BY DEVICE")).toContain(
       "nothing is named tmp*1.8, and there is no tmp to calculate tmp * 1.8\n",
     );
@@ -164,7 +170,17 @@ describe("operators without spaces", () => {
     expect(await requestsOf("SELECT LAST flow-rate FROM root.x.d")).toBe(1);
     expect(await requestsOf("SELECT a AS a-b FROM root.x.site:n.pump-1 WHERE time < 2020-01-01")).toBe(1);
     expect(await requestsOf("SELECT flow-rate, load% * 2 FROM root.x.d WHERE flow-rate > 0")).toBe(2);
-    expect(await requestsOf(`SELECT ${"a*b-c/2+".repeat(100)}1, a-b FROM root.x.d`)).toBe(3);
+    expect(await requestsOf(`SELECT ${"a*b-c/2+".repeat(100)}1, a-b FROM root.x.d`)).toBe(2);
+    expect(await requestsOf(`SELECT ${"a*b-c/2+".repeat(300)}1, a-b FROM root.x.d`)).toBe(3);
+  });
+
+  it("cost no request when a statement repeats names that cannot be calculations", async () => {
+    const query = (name: string, time: number) => `SELECT ${name} FROM root.x.** WHERE time > ${time} ALIGN BY DEVICE`;
+    const plain = await requestsOf(query("`kw/h`", 0));
+    expect(await requestsOf(query("kw/h", 0))).toBeGreaterThan(plain);
+    expect(await requestsOf(query("kw/h", 1))).toBe(plain);
+    // Dropping this series would turn its name into a difference.
+    for (const time of [0, 1]) expect(await requestsOf(query("flow-rate", time))).toBeGreaterThan(plain);
   });
 
   it("are refused beyond a limit, and never read as a name instead", async () => {

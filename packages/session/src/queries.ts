@@ -204,7 +204,8 @@ interface AskedQuery {
   /** Applies to all reads of the query. */
   readonly series?: SeriesOptions;
   readonly session: Session;
-  readonly statement: QueryStatement;
+  /** Undefined for a lookup. */
+  readonly statement: QueryStatement | undefined;
   readonly request: StatementRequest;
   readonly now: bigint;
   readonly watch: QueryWatch;
@@ -341,6 +342,22 @@ export class Queries {
     });
   }
 
+  /** Asks about the series that the user may read. It is admitted, listed, limited and canceled like a query. */
+  lookUp<T>(
+    asked: Pick<AskedQuery, "session" | "request" | "watch">,
+    ask: (cluster: QueryCluster, options: QueryOptions) => Promise<T>,
+  ): Promise<T> {
+    const { cluster, defaultConsistency } = this.#options;
+    return this.#begin({ ...asked, statement: undefined, now: cluster.time.nowTicks() }, async ({ options, turns }) => {
+      const { consistency = defaultConsistency } = asked.request;
+      const { deadline, signal } = options;
+      const how = { consistency, deadline, signal, onServed: () => {}, visible: asked.watch.view };
+      const found = await cluster.data.read(how, (view) => ask(view, options));
+      turns.finish();
+      return found;
+    });
+  }
+
   /** Calls `goOn` when the query is admitted. */
   async #begin<T>(asked: AskedQuery, goOn: (query: BegunQuery) => T | Promise<T>): Promise<T> {
     const { session, statement, request, now, watch } = asked;
@@ -378,14 +395,14 @@ export class Queries {
     try {
       place = this.#gate.tryEnter(session) ?? (await this.#waitForSlot(asked, time, abort.signal));
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
-      if (this.#needsMeta(statement)) {
+      if (statement !== undefined && this.#needsMeta(statement)) {
         await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);
         await this.#options.cluster.time.known;
       }
       // If the client disconnects, the listener may never read the rows, so the abort must do the cleanup.
       abort.signal.addEventListener("abort", () => finish(), { once: true });
       const { signal } = abort;
-      const traces = isTraced || (statement.kind === "select" && statement.traces === true);
+      const traces = isTraced || (statement?.kind === "select" && statement.traces === true);
       const options = { ...this.#settingsFor(session), ...asked.series, now, deadline, signal, traces, progress };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, query };
@@ -461,7 +478,8 @@ export class Queries {
    * itself have set the first TTL.
    */
   #mayMissTtl({ session, statement }: AskedQuery, consistency: Consistency): boolean {
-    if (!session.mayBeAhead || this.#options.cluster.coordinator.hasCurrentMeta) return false;
+    if (statement === undefined || !session.mayBeAhead || this.#options.cluster.coordinator.hasCurrentMeta)
+      return false;
     return consistency !== "weak" && readsRows(statement) && !this.#needsMeta(statement);
   }
 

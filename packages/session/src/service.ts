@@ -33,8 +33,8 @@ import { execute, needsOf } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
-import { existingSeries, type SearchLimits } from "./templates/search.ts";
-import { TypedStatements } from "./typed-statements.ts";
+import { existingSeries } from "./templates/search.ts";
+import { type LookupLimits, TypedStatements } from "./typed-statements.ts";
 import { UndoStatements } from "./undo/undo-statements.ts";
 import { WriteGate } from "./write-gate.ts";
 import { Writes } from "./writes.ts";
@@ -72,7 +72,6 @@ export class SessionService {
     this.#logIns = new LogIns(options);
     this.otherMachines = new OtherMachines(options, this.#logIns);
     this.#guard = new Guard(options);
-    this.#typed = new TypedStatements(options, this.#guard, this.quotesKeywords);
     this.#sessions = new OpenSessions({
       ...this.#guard,
       clock: options.clock,
@@ -100,6 +99,7 @@ export class SessionService {
       },
     });
     const queries = new Queries(options, gate);
+    this.#typed = new TypedStatements(options, this.#guard, queries, this.quotesKeywords);
     const into = new SelectInto(options, queries, this.#guard);
     this.#runner = new Runner(options);
     this.#executors = {
@@ -247,7 +247,7 @@ export class SessionService {
   }
 
   /** The series that exist may decide what a name means. `request` has the limits for looking them up. */
-  parse(session: Session, sql: string, request?: SearchLimits): Promise<Statement> {
+  parse(session: Session, sql: string, request?: LookupLimits): Promise<Statement> {
     return this.#typed.parse(session, sql, request);
   }
 

@@ -1,9 +1,8 @@
 /* Parses the statements that users type. Where a text has several readings, the series that the user may read decide. */
 
 import { inPolicy, Pacer, PathPattern } from "@ringtide/common";
-import { parseWithCatalog } from "@ringtide/query";
+import { findMatchingPatterns, PlainNames, parseWithCatalog } from "@ringtide/query";
 import {
-  type AmbiguousNames,
   findNamesInTurns,
   mayHaveAmbiguousNames,
   type ParsedStatement,
@@ -15,32 +14,47 @@ import { lists } from "./access/needs.ts";
 import type { View } from "./access/view.ts";
 import { mayHaveAmbiguousQuotes, namesOrTexts } from "./backquotes.ts";
 import type { SessionServiceOptions } from "./options.ts";
+import type { Queries } from "./queries.ts";
+import type { StatementRequest } from "./requests.ts";
 import type { Session } from "./session.ts";
-import { hasSeries, matchingPatterns, type SearchLimits } from "./templates/search.ts";
+import { hasSeries } from "./templates/search.ts";
+
+/** The parts of a statement's request that also apply to the lookup of its names. */
+export type LookupLimits = Pick<StatementRequest, "consistency"> &
+  Partial<Pick<StatementRequest, "statementId" | "timeoutMs" | "signal">>;
 
 export class TypedStatements {
   readonly #options: SessionServiceOptions;
   readonly #guard: Guard;
+  readonly #queries: Queries;
   readonly #quotesKeywords: boolean;
+  readonly #plainNames: PlainNames;
+  /** Numbers the lookups that have no statement id, below the ids of clients. */
+  #lastLookupId = 0;
 
-  constructor(options: SessionServiceOptions, guard: Guard, quotesKeywords: boolean) {
+  constructor(options: SessionServiceOptions, guard: Guard, queries: Queries, quotesKeywords: boolean) {
     this.#options = options;
     this.#guard = guard;
+    this.#queries = queries;
     this.#quotesKeywords = quotesKeywords;
+    this.#plainNames = new PlainNames(options.clock);
   }
 
   /** Without a request, lookups read at `mid`, so that they fail only if the statement would at any level. */
-  parse(session: Session, sql: string, request: SearchLimits = { consistency: "mid" }): Promise<ParsedStatement> {
+  parse(session: Session, sql: string, request: LookupLimits = { consistency: "mid" }): Promise<ParsedStatement> {
     const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql);
     return isAmbiguous ? this.#parseWithCatalog(session, sql, request) : this.#parseQuotes(session, sql);
   }
 
-  async #parseWithCatalog(session: Session, sql: string, request: SearchLimits): Promise<ParsedStatement> {
+  async #parseWithCatalog(session: Session, sql: string, request: LookupLimits): Promise<ParsedStatement> {
     const names = await findNamesInTurns(sql, this.#options);
     if (names === undefined) return await this.#parseQuotes(session, sql);
+    const limits: LookupLimits = names.use === "query" ? request : { ...request, consistency: "strong" };
     return await parseWithCatalog(sql, names, {
       parse: (text, seriesInQuotes) => this.#parseQuotes(session, text, seriesInQuotes),
-      matching: (patterns) => this.#matching(session, patterns, names.use, request),
+      matching: (patterns) => this.#matching(session, sql, patterns, limits),
+      plainNames: this.#plainNames,
+      user: session.principal.name,
       pacer: new Pacer(this.#options.clock),
     });
   }
@@ -67,14 +81,22 @@ export class TypedStatements {
 
   async #matching(
     session: Session,
+    sql: string,
     patterns: readonly string[],
-    use: AmbiguousNames["use"],
-    { consistency = this.#options.defaultConsistency, timeoutMs = 0, signal }: SearchLimits,
+    {
+      consistency,
+      statementId = --this.#lastLookupId,
+      timeoutMs = 0,
+      signal = new AbortController().signal,
+    }: LookupLimits,
   ): Promise<ReadonlySet<string>> {
     const spellings = patterns.map((pattern) => this.#spellingsOf(pattern));
     const all = spellings.flat();
-    const limits: SearchLimits = { consistency: use === "query" ? consistency : "strong", timeoutMs, signal };
-    const found = await matchingPatterns(this.#options, all, this.#viewOf(session, all), limits);
+    const request = { sql, statementId, numbering: undefined, timeoutMs, consistency, signal };
+    const watch = this.#guard.watchReads(session.principal, lists(all));
+    const found = await this.#queries.lookUp({ session, request, watch }, (cluster, options) =>
+      findMatchingPatterns(all, cluster, options),
+    );
     return new Set(patterns.filter((_, at) => spellings[at]?.some((pattern) => found.has(pattern))));
   }
 

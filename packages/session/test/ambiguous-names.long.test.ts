@@ -1,3 +1,4 @@
+import { assert } from "@ringtide/common";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
@@ -32,6 +33,33 @@ describe("a query", () => {
     expect(await refusal(at.sql("SELECT a-c FROM root.p.d"))).toBe(`PATH_NOT_FOUND: no series root.p.d.a-c. ${both}`);
     expect(await notesOf("SELECT a FROM root.p.* WHERE a-c > 0 ALIGN BY DEVICE")).toContain(both);
     expect(await notesOf("SELECT c*2 FROM root.p.d")).toContain("there is no c to calculate c * 2");
+  });
+
+  it("tells that a possible product was read as a wildcard", async () => {
+    await at.sql("INSERT INTO root.w.d(time, temp, temp2, s1) VALUES (1, 20, 77, 1)");
+    const note = "temp*2 was read as a wildcard, because it matches a series: write temp * 2 for the calculation";
+    expect(await notesOf("SELECT temp*2 AS twice FROM root.w.d")).toBe(note);
+    expect(await notesOf("SELECT s1 FROM root.w.d WHERE temp*2 > 50")).toBe(note);
+    expect(await notesOf("SELECT s*1, temp*3 FROM root.w.d")).toBe("");
+  });
+
+  it("calculates soon after a name was replaced by its operands, and at once if they existed", async () => {
+    await at.sql("INSERT INTO root.r.d(time, a-b, x-y, x, y) VALUES (1, 100, 100, 5, 3)");
+    for (const name of ["a-b", "x-y"]) expect(await at.rows(`SELECT ${name} FROM root.r.d`)).toEqual(["1 100"]);
+    await at.sql("DELETE TIMESERIES root.r.d.a-b, root.r.d.x-y", "INSERT INTO root.r.d(time, a, b) VALUES (1, 9, 1)");
+    expect(await at.rows("SELECT x-y FROM root.r.d")).toEqual(["1 2"]);
+    await at.cluster.run(10_000);
+    expect(await at.rows("SELECT a-b FROM root.r.d")).toEqual(["1 8"]);
+  });
+
+  it("counts its lookups against the user's limit on statements", async () => {
+    const limited = await backingUp({ nodes: 1, flags: { max_statements_per_user: "1" } });
+    const sessions = limited.cluster.node(0).node?.sessions;
+    assert(sessions !== undefined, "the node runs");
+    const parse = () => sessions.parse(sessions.ownSession(), "SELECT s*2 FROM root.a.*");
+    const outcomes = await limited.during(Promise.allSettled([parse(), parse()]));
+    expect(outcomes).toMatchObject([{ status: "fulfilled" }, { reason: { code: "OVERLOADED" } }]);
+    expect(await limited.rows("SELECT s*2 FROM root.a.d1")).toEqual(["1 2"]);
   });
 
   it("needs privileges on the operands, and does not depend on hidden series", async () => {

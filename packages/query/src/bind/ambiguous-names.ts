@@ -19,17 +19,23 @@ import {
   spacesOf,
 } from "@ringtide/sql";
 import { type MatchingPatterns, NameLookup, tooManyNames, type UsedPath } from "./name-lookup.ts";
+import type { PlainNames } from "./plain-names.ts";
 
 export interface NameContext {
   /** Parses a statement with `ParseOptions.seriesInQuotes`. */
   readonly parse: (sql: string, seriesInQuotes: readonly number[]) => ParsedStatement | Promise<ParsedStatement>;
   readonly matching: MatchingPatterns;
   readonly pacer: Pacer;
+  readonly plainNames: PlainNames;
+  /** Whose view `matching` has. */
+  readonly user: string;
 }
 
 /* The limits on all names together that are not simply series. */
 const MAX_SIGNS = 10_000;
 const MAX_CHARS = 200_000;
+/** Up to this product of signs and FROM paths, one request asks for the names and their operands. */
+const MAX_SIGNS_AT_ONCE = 1000;
 
 const MAX_SHOWN_LENGTH = 120;
 const MAX_SHOWN_NAMES = 3;
@@ -41,17 +47,14 @@ export async function parseWithCatalog(
   context: NameContext,
 ): Promise<ParsedStatement> {
   const lookup = new NameLookup(names, context.matching, context.pacer);
-  const spaces: number[] = [];
-  const doubts: Doubt[] = [];
-  for (const name of await loadOperands(names, lookup)) {
-    if (context.pacer.isDue) await context.pacer.pace();
-    const { reading, doubt } = choose(sql, name, names.use, lookup);
-    if (reading !== undefined) for (const at of spacesOf(reading)) spaces.push(name.place.offset + at);
-    if (doubt !== undefined) doubts.push(doubt);
-  }
+  const choices = await choicesOf(sql, names, lookup, context);
+  const spaces = choices.flatMap(({ name, reading }) =>
+    reading === undefined ? [] : spacesOf(reading).map((at) => name.place.offset + at),
+  );
+  const doubts = choices.flatMap(({ doubt }) => doubt ?? []);
   const missingSpaces = spaces.filter((at) => sql.charAt(at) !== " ");
   const spaced = new SpacedText(sql, missingSpaces);
-  const unknownNames = [...new Set(doubts.map(({ text }) => text))].slice(0, MAX_SHOWN_NAMES).join("; ") || undefined;
+  const unknownNames = joined(doubts.map(({ text }) => text));
   const statement = await parseCheckingTexts(spaced, names, lookup, context).catch((error: unknown) => {
     throw error instanceof RingtideError ? withReason(spaced.typedError(error), unknownNames) : error;
   });
@@ -59,8 +62,33 @@ export async function parseWithCatalog(
   // The series may appear later, and the statement would then have the wrong meaning for good.
   if (names.use === "stored" && doubt !== undefined)
     throw refusalAt(sql, doubt.place, `${doubt.text}: create the series first, or write ${doubt.spellings}`);
-  if (spaces.length === 0 && unknownNames === undefined) return statement;
-  return { ...statement, ambiguity: { ...statement.ambiguity, sql: spaced.text, unknownNames } };
+  const note = joined([statement.ambiguity, ...choices].flatMap((one) => one?.note ?? []));
+  if (spaces.length === 0 && unknownNames === undefined && note === undefined) return statement;
+  return { ...statement, ambiguity: { ...statement.ambiguity, sql: spaced.text, unknownNames, note } };
+}
+
+function joined(texts: readonly string[]): string | undefined {
+  return [...new Set(texts)].slice(0, MAX_SHOWN_NAMES).join("; ") || undefined;
+}
+
+async function choicesOf(
+  sql: string,
+  names: AmbiguousNames,
+  lookup: NameLookup,
+  { pacer, plainNames, user }: NameContext,
+): Promise<readonly NamedChoice[]> {
+  // What writes, deletes or is stored always asks the catalog.
+  const isQuery = names.use === "query";
+  if (isQuery && plainNames.has(user, names)) return [];
+  const { open, isShort } = await loadOperands(names, lookup);
+  const choices: NamedChoice[] = [];
+  for (const name of open) {
+    if (pacer.isDue) await pacer.pace();
+    choices.push({ name, ...choose(sql, name, names.use, lookup) });
+  }
+  if (isQuery && isShort && open.length > 0 && choices.every(({ isOnlyName }) => isOnlyName))
+    plainNames.add(user, names);
+  return choices;
 }
 
 /** Extends the first line of a parser's error. The others show the position. */
@@ -71,16 +99,40 @@ function withReason(error: RingtideError, reason: string | undefined): RingtideE
   return new RingtideError(code, [`${first}. ${reason}`, ...rest].join("\n"), { details });
 }
 
-/** Returns the names that may be calculations, after looking up their operands. Most names are series, and need none. */
-async function loadOperands({ signed, use }: AmbiguousNames, lookup: NameLookup): Promise<readonly SignedName[]> {
-  const wholes = signed.values().filter(({ mayBeName }) => mayBeName);
-  await lookup.load(wholes.map((name): UsedPath => [pathOfText(name.text), name]));
-  const open = use === "deletion" ? signed : signed.filter((name) => !isSeries(name, lookup));
-  const signCount = open.reduce((sum, { signs }) => sum + signs.length, 0);
-  if (signCount > MAX_SIGNS || open.reduce((sum, { text }) => sum + text.length, 0) > MAX_CHARS) throw tooManyNames();
-  const doubtful = open.values().filter((name) => !hasOneReading(name));
-  await lookup.load(doubtful.flatMap((name) => operandsOf(name).map((path): UsedPath => [path, name])));
-  return open;
+/**
+ * Returns the names whose readings must be compared, after looking up their operands. A short statement asks for all in
+ * one request. A long one asks for the whole names first, because most are series, and then need no operands.
+ */
+async function loadOperands(
+  { signed, scopes, use }: AmbiguousNames,
+  lookup: NameLookup,
+): Promise<{ readonly open: readonly SignedName[]; readonly isShort: boolean }> {
+  const fromCount = Math.max(1, ...scopes.map(({ from }) => from.length));
+  const isShort = signCountOf(signed) * fromCount <= MAX_SIGNS_AT_ONCE && charCountOf(signed) <= MAX_CHARS;
+  if (!isShort) await lookup.load(wholesOf(signed));
+  const isSettled = (name: SignedName): boolean =>
+    isShort ? name.mayBeName && lookup.isDefined(pathOfText(name.text), name) : isSeries(name, lookup);
+  const open = use === "deletion" ? signed : signed.filter((name) => !isSettled(name));
+  if (signCountOf(open) > MAX_SIGNS || charCountOf(open) > MAX_CHARS) throw tooManyNames();
+  await lookup.load(pathsOf(open));
+  return { open, isShort };
+}
+
+function wholesOf(names: readonly SignedName[]): readonly UsedPath[] {
+  return names.filter(({ mayBeName }) => mayBeName).map((name) => [pathOfText(name.text), name]);
+}
+
+function* pathsOf(names: readonly SignedName[]): Generator<UsedPath> {
+  yield* wholesOf(names);
+  for (const name of names) if (!hasOneReading(name)) for (const path of operandsOf(name)) yield [path, name];
+}
+
+function signCountOf(names: readonly SignedName[]): number {
+  return names.reduce((sum, { signs }) => sum + signs.length, 0);
+}
+
+function charCountOf(names: readonly SignedName[]): number {
+  return names.reduce((sum, { text }) => sum + text.length, 0);
 }
 
 function isSeries(name: SignedName, lookup: NameLookup): boolean {
@@ -96,7 +148,12 @@ interface Choice {
   /** Undefined if the text is a name. */
   readonly reading?: Reading | undefined;
   readonly doubt?: Doubt;
+  readonly note?: string;
+  /** True if the text is a series, and cannot be a calculation. */
+  readonly isOnlyName?: boolean;
 }
+
+type NamedChoice = Choice & { readonly name: SignedName };
 
 /** A text for which neither reading exists. */
 interface Doubt {
@@ -109,13 +166,13 @@ interface Doubt {
 function choose(sql: string, name: SignedName, use: AmbiguousNames["use"], lookup: NameLookup): Choice {
   const isCertain = hasOneReading(name);
   const [best, next] = readingsOf(name, (path) => isCertain || lookup.exists(path, name));
-  if (best === undefined) return {};
+  if (best === undefined) return { isOnlyName: isSeries(name, lookup) };
   const text = shown(name.text);
   const refuse = (message: string): never => {
     throw refusalAt(sql, name.place, message);
   };
   if (best.missing.length > 0) {
-    if (isSeries(name, lookup)) return {};
+    if (isSeries(name, lookup)) return { isOnlyName: true };
     const missing = [...new Set(best.missing)].slice(0, MAX_SHOWN_NAMES).map(shown).join(" or ");
     const noOperand = `there is no ${missing} to calculate ${spelled(name, best)}`;
     const both = name.mayBeName ? `nothing is named ${text}, and ${noOperand}` : noOperand;
@@ -124,6 +181,11 @@ function choose(sql: string, name: SignedName, use: AmbiguousNames["use"], looku
   }
   // A deletion must not change its rows because a series was created or dropped since it was written.
   const isStrict = use === "deletion";
+  if (!isStrict && isSeries(name, lookup)) {
+    // The columns of a wildcard do not show the text, and it may match a series that the user has not thought of.
+    const note = `${text} was read as a wildcard, because it matches a series: write ${spellingsOf(name, best)}`;
+    return hasWildcard(name.text) ? { note } : {};
+  }
   if (isStrict && isPlainName(name)) refuse(`${text} is ambiguous in a deletion: write ${spellingsOf(name, best)}`);
   if (next !== undefined && next.missing.length === 0 && (isStrict || next.cost === best.cost))
     refuse(`${text} is ambiguous: write ${spelled(name, best)} or ${spelled(name, next)}`);

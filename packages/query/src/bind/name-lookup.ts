@@ -54,6 +54,11 @@ export class NameLookup {
     return this.#known.get(keyOf(path, at)) === true;
   }
 
+  /** True for an alias, a tag key or a column that needs no lookup. */
+  isDefined(path: string, at: ScopedName): boolean {
+    return this.#resolve(path, at) === true;
+  }
+
   /** Looks up the paths with at most one call of the catalog. Throws QUERY_TOO_LARGE rather than omit any. */
   async load(paths: Iterable<UsedPath>): Promise<void> {
     const wanted = new Map<string, readonly string[]>();

@@ -18,6 +18,7 @@ import {
   FragmentMemory,
   findMatchingPatterns,
   lastNamesCache,
+  PlainNames,
   parseWithCatalog,
   type QueryCluster,
   type QueryOptions,
@@ -81,6 +82,7 @@ export class TestCluster implements QueryCluster {
   clusterVersion = Number.POSITIVE_INFINITY;
   expiredNow: readonly Expired[] = [];
   clock: Clock = countingClock();
+  readonly #plainNames = new PlainNames(countingClock());
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
   givesHints = false;
@@ -184,7 +186,13 @@ export class TestCluster implements QueryCluster {
     const names = syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql) ? findAmbiguousNames(sql) : undefined;
     if (names === undefined) return parseText(sql);
     const matching = (patterns: readonly string[]) => findMatchingPatterns(patterns, this, options);
-    return await parseWithCatalog(sql, names, { parse: parseText, matching, pacer: new Pacer(this.clock) });
+    return await parseWithCatalog(sql, names, {
+      parse: parseText,
+      matching,
+      pacer: new Pacer(this.clock),
+      plainNames: this.#plainNames,
+      user: "root",
+    });
   }
 
   /** Column names and all rows. */

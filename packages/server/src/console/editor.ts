@@ -74,7 +74,7 @@ async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> 
     if (signal.aborted) break;
     const sql = text.slice(range.from, range.to);
     try {
-      const statement = await serving.sessions.parse(session, sql);
+      const statement = await serving.sessions.parse(session, sql, { consistency: "mid", signal });
       const { kind } = statement;
       const use = kind === "select" || kind === "explain" ? kind : changesNothing(statement) ? "read" : "change";
       statements.push({
@@ -108,7 +108,7 @@ async function deletionOf(request: ConsoleRequest): Promise<EditorDeletion> {
   const session = sessions.requestSession({ session: 0, principal, zone });
   const how = { numbering: undefined, timeoutMs: COUNT_TIMEOUT_MS, consistency: undefined, signal };
   let statementId = 0;
-  const warning = await warningBefore(await sessions.parse(session, text), text, async (sql) => {
+  const warning = await warningBefore(await sessions.parse(session, text, how), text, async (sql) => {
     const result = await sessions.execute(session, { ...how, sql, statementId: ++statementId });
     const rows: unknown[][] = [];
     if (result.kind !== "rows") return { rows, notes: [] };

@@ -263,12 +263,12 @@ async function parseAndPerform(
   request: ExecuteRequest,
   signal: AbortSignal,
 ): Promise<{ readonly statement: Statement; readonly result: StatementResult }> {
-  const { timeoutMs } = request;
+  const { statementId, timeoutMs } = request;
   const consistency = consistencyOf(request.consistency);
-  const statement = await sessions.parse(session, request.sql, { consistency, timeoutMs, signal });
+  const statement = await sessions.parse(session, request.sql, { statementId, consistency, timeoutMs, signal });
   const result = await sessions.perform(session, statement, {
     sql: request.sql,
-    statementId: request.statementId,
+    statementId,
     numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
     timeoutMs,
     consistency,

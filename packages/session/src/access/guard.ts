@@ -86,10 +86,13 @@ export class Guard {
   }
 
   watch(principal: Principal, statement: QueryStatement): QueryWatch {
+    return this.watchReads(principal, needsToQuery(statement));
+  }
+
+  watchReads(principal: Principal, needs: readonly Need[]): QueryWatch {
     const { access } = this.#options.cluster.metaState;
     let checked = access.changes;
     const mayEndByItself = principal.token !== undefined || principal.hasEnded !== undefined;
-    const needs = needsToQuery(statement);
     const view = this.rights.viewOf(principal.name, needs);
     // A running query must keep the privilege on everything that it reads.
     const read = (view?.paths ?? needs.map(({ path = "root" }) => path)).map(

@@ -2,7 +2,6 @@ import type { ClusterApi } from "@ringtide/cluster";
 import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
 import {
   executeQuery,
-  findMatchingPatterns,
   findMeasurements,
   findNamedSeries,
   type QueryCluster,
@@ -12,7 +11,6 @@ import {
 import { type ColumnBatch, type Typed, valuesIn } from "@ringtide/tsfile";
 import type { View } from "../access/view.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import type { StatementRequest } from "../requests.ts";
 
 export type SearchOptions = Pick<
   SessionServiceOptions,
@@ -103,38 +101,17 @@ async function askReplicas<T>(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
   visible: View | undefined,
   ask: (cluster: QueryCluster, options: QueryOptions) => Promise<T>,
-  { consistency = "strong", timeoutMs = 0, signal: outer }: SearchLimits = {},
 ): Promise<T> {
-  const deadline = new Deadline(clock, timeoutMs > 0 ? timeoutMs : queryTimeoutMs);
+  const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
-  const onGone = (): void => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
-  outer?.addEventListener("abort", onGone, { once: true });
-  const how = { consistency, deadline, signal, onServed: () => undefined, visible } as const;
+  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
     return await cluster.data.read(how, (view) => ask(view, options));
   } finally {
-    outer?.removeEventListener("abort", onGone);
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }
-}
-
-/** The limits of the request for which a search runs. */
-export interface SearchLimits {
-  readonly consistency?: StatementRequest["consistency"];
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Returns the patterns that match a visible series. */
-export function matchingPatterns(
-  search: SearchOptions,
-  patterns: readonly string[],
-  visible: View | undefined,
-  limits: SearchLimits,
-): Promise<ReadonlySet<string>> {
-  return askReplicas(search, visible, (cluster, options) => findMatchingPatterns(patterns, cluster, options), limits);
 }
 
 /** Returns the first path of `pathsFound` that passes the test. */

@@ -1,7 +1,7 @@
 /* Lists, saves and deletes dashboards. */
 
 import { checkedDashboard } from "@ringtide/cluster";
-import { asRingtideError, isObject, Pacer, RingtideError, supports } from "@ringtide/common";
+import { asRingtideError, hasCode, isObject, Pacer, RingtideError, supports } from "@ringtide/common";
 import type {
   ConsoleDashboard,
   ConsoleDashboards,
@@ -82,7 +82,11 @@ async function visiblePart(stored: SavedDashboard, request: ConsoleRequest): Pro
   if (mayChange) return { ...saved, mayChange, hiddenPanels: 0 };
   const panels: Panel[] = [];
   for (const panel of saved.dashboard.panels) {
-    const statement = await statementOf(panel, request).catch(() => undefined);
+    const statement = await statementOf(panel, request).catch((error: unknown) => {
+      // A lookup of names that was not admitted or was canceled says nothing about the panel.
+      if (hasCode(error, "OVERLOADED", "QUERY_CANCELLED")) throw error;
+      return undefined;
+    });
     if (statement && serving.sessions.may(principal, needsOf(statement, principal.name))) panels.push(panel);
   }
   if (panels.length === 0) return undefined;
@@ -90,8 +94,9 @@ async function visiblePart(stored: SavedDashboard, request: ConsoleRequest): Pro
   return { ...saved, dashboard: { ...saved.dashboard, panels }, mayChange, hiddenPanels };
 }
 
-function statementOf({ sql }: Panel, { serving: { sessions }, principal }: ConsoleRequest): Promise<ParsedStatement> {
-  return parsePanel(sessions, sessions.requestSession({ session: 0, principal, zone: "UTC" }), sql);
+function statementOf({ sql }: Panel, request: ConsoleRequest): Promise<ParsedStatement> {
+  const { serving, principal } = request;
+  return parsePanel(request, serving.sessions.requestSession({ session: 0, principal, zone: "UTC" }), sql);
 }
 
 async function save(request: ConsoleRequest): Promise<ConsoleDashboard> {

@@ -4,7 +4,7 @@ import { checkedPanel, checkedRange } from "@ringtide/cluster";
 import { msOfTicks, RingtideError } from "@ringtide/common";
 import type { DashboardRange, Panel, PanelResult } from "@ringtide/proto";
 import type { TimeRange } from "@ringtide/query";
-import type { Session, SessionService } from "@ringtide/session";
+import type { Session } from "@ringtide/session";
 import { changesNothing } from "@ringtide/session";
 import { type ParsedStatement, parseTimestamp, type SelectStatement, type Statement } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
@@ -17,8 +17,12 @@ import { forKind, lastOf, mayEndEarly, orderByTime, ownRangeOf, selectsWholeSeri
 import { readUnits } from "./units.ts";
 import { notesOnInnerWindows, resultWindows, type WindowOptions, withWholeFirstWindow } from "./windows.ts";
 
-export async function parsePanel(sessions: SessionService, session: Session, sql: string): Promise<ParsedStatement> {
-  const statement = await sessions.parse(session, sql);
+export async function parsePanel(
+  { serving, signal }: ConsoleRequest,
+  session: Session,
+  sql: string,
+): Promise<ParsedStatement> {
+  const statement = await serving.sessions.parse(session, sql, { consistency: "mid", signal });
   if (changesNothing(statement)) return statement;
   throw new RingtideError(
     "REQUEST_INVALID",
@@ -36,7 +40,7 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const { zone = "" } = body;
   if (typeof zone !== "string") throw new RingtideError("REQUEST_INVALID", "zone must be a string");
   const session = sessions.requestSession({ session: 0, principal, zone });
-  const statement = await parsePanel(sessions, session, sql);
+  const statement = await parsePanel(request, session, sql);
   const reader = new PanelReader(request, session, sql);
   const now = cluster.time.nowTicks();
   const nowMs = msOfTicks(now, precision);
