@@ -128,6 +128,8 @@ describe.each([
     ["last(locf(state)) LIKE 'f%' OR max(t) > 90", "door hot", "cool gate half warm"],
     ["min(locf(t)) > 80", "hot old", "cool half warm"],
     ["max(locf(t)) > 98", "cool old", "half hot warm"],
+    // The points of `warm` in the window have a mean of 88, but it was at 20 for half of the time.
+    ["avg(locf(t)) > 55", "cool hot old", "half warm"],
     ["max(locf(t, 2s)) > 98", "old", "cool half hot warm"],
     ["extreme(locf(t)) > 98", "cool old", "half hot warm"],
     ["integral(CASE WHEN locf(open) THEN 2 ELSE 0 END) >= 20", "door", "gate"],

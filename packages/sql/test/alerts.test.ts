@@ -86,7 +86,7 @@ it("keeps the new keywords usable as names", () => {
 it.each([
   ["temperature > 90 OVER 1m", "needs an aggregate over the window, such as last_value(temperature)"],
   ["locf(state) = 'off' OVER 1m", "last_value(locf(state))"],
-  ["avg(locf(t)) > 1 OVER 1m", "use time_weighted_avg"],
+  ["median(locf(t)) > 1 OVER 1m", "use time_weighted_avg"],
   ["avg(oven.t) > 1 OVER 1m", "put the devices after ON"],
   ["avg(*) > 1 OVER 1m", "only SILENT(*) takes a wildcard"],
   ["avg(t) OVER 1m", "a condition was expected"],

@@ -194,7 +194,7 @@ function checkOperands(expression: Expression, whole: Place): void {
     (call) => call.function === "time_shift" || entryOf(call.function).kind === "choice",
   );
   if (unsupported !== undefined) refuse(place, `an alert cannot use ${unsupported.function}`);
-  if (aggregatesLocf(expression) && !aggregatesLocfOverTime(expression))
+  if (aggregatesLocf(expression) && !aggregatesLocfOverTime(expression) && name !== "avg")
     refuse(
       place,
       `${name} ignores how long a value holds: use time_weighted_avg, duration_if, integral, min_value, max_value or last_value`,
