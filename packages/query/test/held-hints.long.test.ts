@@ -123,6 +123,7 @@ it("too many windows still fail if the statement has an end, or the data spans t
 it.each([
   ["min(locf(level) * -1) FROM root.p.live WHERE kw > 0", [-10], [-20]],
   ["max(locf(level)) FROM root.p.live WHERE state = 'stop'", [10], [20]],
+  ["avg(locf(level)) FROM root.p.live WHERE state = 'stop' AND time < 1000", [10], [12]],
 ])("SELECT %s keeps its result over rows, and advises one over time", async (select, ofRows, overTime) => {
   const { values, advice } = await ask(`SELECT ${select}`);
   expect(values).toEqual(ofRows);

@@ -33,6 +33,7 @@ import { timeRangeOf, withinRange } from "../plan/range.ts";
 import { ALL_TIMES, earlier, intersectRanges, later } from "../ranges.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { type CheckedSelect, sampleOf, withLocf } from "./hint-probes.ts";
+import { isComparedAsState } from "./state-filter-hint.ts";
 
 /** A device has stopped if it has been silent for a week. */
 const MIN_SILENCE_MS = 7 * 86_400_000;
@@ -41,17 +42,20 @@ const MAX_PROBED_DEVICES = 16;
 /** For an aggregate such as `max(locf(x))` that sees only the points of a series in WHERE, which may be sent on change. */
 export function hintOnLocfAtPoints({ run, select, probes }: CheckedSelect): Promise<string> | string | undefined {
   const aggregates = aggregatesOf(select).filter((call) => !isGroupKey(call));
-  const overTime = aggregates.find(aggregatesLocfOverTime);
-  if (overTime === undefined || select.groupByRows !== undefined) return undefined;
+  if (!aggregates.some(aggregatesLocf) || select.groupByRows !== undefined) return undefined;
   // With only integrals, the series of WHERE hold without `locf`.
   if (aggregates.every((call) => call.function === "integral" && aggregatesLocf(call))) return undefined;
   const filters = pointFiltersOf(bindClauses(select, run.options));
   const name = filters[0]?.text;
-  if (name === undefined) return undefined;
+  // A mean at the points of a measurement is close to the mean over time, but one at the changes of a state is not.
+  const testsState = filters.some((path) => isComparedAsState(select, path));
+  const needsTime = (call: Call): boolean =>
+    aggregatesLocfOverTime(call) || (testsState && call.function === "avg" && aggregatesLocf(call));
+  const overTime = aggregates.find(needsTime);
+  if (name === undefined || overTime === undefined) return undefined;
   const cause = `${overTime.typed} of locf sees only the times at which ${name} has a point. To include the time between them`;
   // A condition that holds would let the other aggregates count more points.
-  if (!aggregates.every(aggregatesLocfOverTime))
-    return `${cause}, compute it in a query of its own, with locf(${name}) in WHERE`;
+  if (!aggregates.every(needsTime)) return `${cause}, compute it in a query of its own, with locf(${name}) in WHERE`;
   return probes
     .suggestValid(select, filters.map(withLocf))
     .then((text) => `${cause}, ${text === undefined ? `write locf(${name}) in WHERE` : `write: ${text}`}`);

@@ -45,7 +45,7 @@ export async function hintOnStateFilter(
   return `${device}.${state.text} appears to have points only when it changes, so WHERE skips most points of ${subject.text}. To test the latest value at each time, ${text === undefined ? "use locf in WHERE" : `write: ${text}`}`;
 }
 
-function isComparedAsState({ where }: SelectStatement, { text }: PathText): boolean {
+export function isComparedAsState({ where }: SelectStatement, { text }: PathText): boolean {
   return (where === undefined ? [] : callsIn(where)).some(
     ({ function: name, inputs }) =>
       EQUALITIES.includes(name) &&
