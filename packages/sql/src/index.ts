@@ -14,7 +14,7 @@ export {
   timeIn,
 } from "./ast/expressions.ts";
 export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./ast/group-keys.ts";
-export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./ast/locf-aggregates.ts";
+export { aggregatesLocf, aggregatesLocfOverTime, locfColumnOf, readsPoints } from "./ast/locf-aggregates.ts";
 export * from "./ast/tag-sets.ts";
 export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./ast/targets.ts";
 export { DATA_TYPES, type TypeName } from "./catalogue/data-types.ts";

@@ -9,6 +9,7 @@ import {
   hasEpisodes,
   isChoice,
   isGroupKey,
+  locfColumnOf,
   mapExpressions,
   type PathText,
   seriesIn,
@@ -110,18 +111,16 @@ function checkIntervals(select: BoundSelect, now: bigint): void {
 
 /** A column that the subquery selects with `locf` has values only in its rows, although it looks as if it held. */
 function checkLocfColumns(select: BoundSelect, inner: BoundSelect, now: bigint): void {
-  const columns = inner.items.flatMap(({ expression, alias }) =>
-    expression.kind === "call" && expression.function === "locf" ? (alias ?? []) : [],
-  );
-  if (columns.length === 0 || inner.fill.length > 0 || inner.limit !== undefined) return;
-  if (select.groupByRows !== undefined || choosesRows(select, now) || choosesRows(inner, now)) return;
-  for (const { function: name, typed, inputs } of aggregatesOf(select)) {
-    const column = inputs[0]?.kind === "series" ? inputs[0].path.text : undefined;
-    if (column === undefined || !columns.includes(column)) continue;
+  if (inner.fill.length > 0 || inner.limit !== undefined) return;
+  for (const call of aggregatesOf(select)) {
+    const { function: name, typed } = call;
+    const column = locfColumnOf(call, inner.items);
+    if (column === undefined) continue;
+    if (select.groupByRows !== undefined || choosesRows(select, now) || choosesRows(inner, now)) return;
     const isExtreme = name === "min_value" || name === "max_value";
     if (name === "avg" || name === "integral" || (isExtreme && hasStart(select, now)))
       throw semantic(
-        `${typed}(${column}) is ambiguous, because the subquery's column ${column} has values only in its rows. To cover the time between them, compute ${typed}(locf(…)) without the subquery. To use only the rows, add WHERE ${column} IS NOT NULL`,
+        `${typed} of ${column} is ambiguous, because that column of the subquery has values only in its rows. To cover the time between them, compute ${typed}(locf(…)) without the subquery. To use only the rows, add WHERE ${column} IS NOT NULL`,
       );
   }
 }

@@ -1,8 +1,8 @@
 /* Tells which ordinary aggregates of `locf` describe the whole time of a window, and which only its rows. */
 
-import { entryOf, type FunctionName, isAggregate } from "../catalogue/functions.ts";
-import type { Call, Expression } from "./ast.ts";
-import { seriesIn } from "./expressions.ts";
+import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
+import type { Call, Expression, SelectItem } from "./ast.ts";
+import { callsIn, seriesIn } from "./expressions.ts";
 import { isGroupKey } from "./group-keys.ts";
 
 /** The aggregates whose result does not depend on how many rows repeat a held value. */
@@ -30,6 +30,22 @@ export function aggregatesLocf(call: Call): boolean {
 /** True for an aggregate such as `max(locf(x))`, which includes the value that holds at the start of a window. */
 export function aggregatesLocfOverTime(call: Call): boolean {
   return IGNORES_REPEATS.has(call.function) && aggregatesLocf(call);
+}
+
+/** Returns a column that an outer aggregate reads without `locf`, if the subquery's `items` compute all of them from `locf`. */
+export function locfColumnOf({ inputs: [input] }: Call, items: readonly SelectItem[]): string | undefined {
+  if (input === undefined || !readsPoints(input) || callsIn(input).some((call) => isChoice(call.function)))
+    return undefined;
+  const columns = seriesIn(input).map(({ text }) => items.find(({ alias }) => alias === text));
+  return columns.every((item) => item !== undefined && isLocfValue(item.expression)) ? columns[0]?.alias : undefined;
+}
+
+/** True for an expression such as `locf(a) * locf(b)`, whose value holds between the rows. */
+function isLocfValue(expression: Expression): boolean {
+  const names = callsIn(expression).map((call) => call.function);
+  return (
+    names.includes("locf") && !readsPoints(expression) && !names.some((name) => isAggregate(name) || isChoice(name))
+  );
 }
 
 /** True if an expression has a series that does not hold. */

@@ -7,7 +7,7 @@ import { hasWildcard } from "@ringtide/common";
 import type { Call, CreateAlertStatement, Expression, PathText, SelectStatement } from "../ast/ast.ts";
 import { callsIn, expressionsOf, seriesIn, singleTime } from "../ast/expressions.ts";
 import { hasEpisodes, isGroupKey } from "../ast/group-keys.ts";
-import { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "../ast/locf-aggregates.ts";
+import { aggregatesLocf, aggregatesLocfOverTime, locfColumnOf, readsPoints } from "../ast/locf-aggregates.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
 import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
 import { levelsOf } from "../checks/into-sets.ts";
@@ -135,8 +135,8 @@ function computesWithTime(where: Expression | undefined): boolean {
   return calls.some((call) => /^[-+*/%]$/.test(call.function) && call.inputs.some(({ kind }) => kind === "time"));
 }
 
-function readsLocfColumn({ function: name, inputs: [input] }: Call, inner: SelectStatement): boolean {
-  if (!["avg", "integral", "min_value", "max_value"].includes(name) || input?.kind !== "series") return false;
+function readsLocfColumn(call: Call, inner: SelectStatement): boolean {
+  if (!["avg", "integral", "min_value", "max_value"].includes(call.function)) return false;
   if (inner.fill.length > 0 || inner.limit !== undefined || choosesRows(inner)) return false;
-  return inner.items.some(({ expression, alias }) => alias === input.path.text && isLocf(expression));
+  return locfColumnOf(call, inner.items) !== undefined;
 }
