@@ -85,7 +85,8 @@ async function ask(
   expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
   return {
     notes: result.notes?.filter((note) => !isAboutSkippedSeries(note)).map(noteText) ?? [],
-    extraRequests: cluster.requests - plain.requests,
+    // The first rows may also make a lookup needless.
+    extraRequests: Math.max(0, cluster.requests - plain.requests),
   };
 }
 

@@ -49,6 +49,34 @@ it.each([
   expect(await new CountingCluster(300).requestsOf(sql)).toBeLessThanOrEqual(maxRequests);
 });
 
+describe("a condition on a name that is not selected", () => {
+  const cluster = new CountingCluster(4);
+  cluster.givesHints = true;
+
+  it.each([
+    ["SELECT v FROM root.site.cpu.host:h2 WHERE w > 1", 1],
+    ["SELECT v FROM root.site.cpu.* WHERE w > 1", 3],
+    ["SELECT avg(v) FROM root.site.cpu.* WHERE w > 1 AND u > 1 GROUP BY LEVEL = 1", 3],
+    ["SELECT time_weighted_avg(v) FROM root.site.cpu.* WHERE locf(w) > 1 AND time >= 0", 3],
+  ])("costs no request if rows pass it: %s", async (sql, groups) => {
+    expect(await cluster.requestsOf(sql)).toBe(groups);
+  });
+
+  it.each([
+    "SELECT v FROM root.site.cpu.* WHERE typo > 1",
+    "SELECT count(v), max(v) FROM root.site.cpu.* WHERE w > 1 AND typo > 1 GROUP BY LEVEL = 1",
+    "SELECT avg(v) FROM root.site.cpu.* WHERE typo > 1 GROUP BY ([0, 20), 5ms) FILL(5)",
+    "SELECT coalesce(avg(v), 5) FROM root.site.cpu.* WHERE typo > 1",
+    "SELECT duration(v) FROM root.site.cpu.* WHERE typo > 1",
+    "SELECT v FROM root.site.cpu.* WHERE w > 1 OR typo > 1",
+    "SELECT v FROM root.site.cpu.* WHERE typo IS NULL",
+    "SELECT * FROM (SELECT v FROM root.site.cpu.* WHERE typo > 1)",
+  ])("is reported once if no device has it: %s", async (sql) => {
+    const { result } = await cluster.rows(sql);
+    expect(result.notes?.map(({ text }) => text)).toEqual([expect.stringContaining("root.site.cpu.*.typo")]);
+  });
+});
+
 const RANGE = "([0, 20), 5ms)";
 
 describe.each([4, 300])("with %i hosts", (hosts) => {

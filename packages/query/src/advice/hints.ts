@@ -25,13 +25,14 @@ import { runPlan } from "../coordinator/execute.ts";
 import type { PlanRows } from "../coordinator/observer.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
+import { TAKES_NULL } from "../expressions/nulls.ts";
 import { type Plan, type RowColumn, WHOLE } from "../model.ts";
 import { hintNote, type Note } from "../note.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { isMeasurementName } from "../plan/devices.ts";
 import { coveredRange, filtersDevices } from "../plan/held.ts";
 import { withinRange } from "../plan/range.ts";
-import { sourceOfColumn } from "../series.ts";
+import { isExact, sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
@@ -72,6 +73,8 @@ interface Inspection {
   readonly preview: Preview;
   readonly probes: Probes;
   readonly decreases: DecreaseObserver | undefined;
+  /** True if the plan has run `withoutLookups`. */
+  readonly owesLookups: boolean;
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
@@ -80,14 +83,21 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
   const select = binder.statement;
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   const decreases = suspects?.hasCounters === true ? new DecreaseObserver(run) : undefined;
-  return runPlan(run, plan, decreases ?? NOTES_OBSERVER).then(async (rows) => {
+  const lazy = suspects && withoutLookups(plan, select);
+  return runPlan(run, lazy ?? plan, decreases ?? NOTES_OBSERVER).then(async (rows) => {
     const hints: Note[] = [];
     let { batches } = rows;
     if (rows.foundNothing !== true || run.options.isStored === true) {
       const checked = { run, select, probes: new Probes(run, binder, runWithNotes), plan };
       hints.push(...(await checkStatement(checked)).map(hintNote));
       if (suspects !== undefined && rows.foundNothing !== true) {
-        const inspection = { ...checked, suspects, preview: new Preview(rows), decreases };
+        const inspection = {
+          ...checked,
+          suspects,
+          preview: new Preview(rows),
+          decreases,
+          owesLookups: lazy !== undefined,
+        };
         const empty = await findEmptyItems(inspection, new Probes(run, binder, runWithNotes));
         const hint = hints.length === 0 ? await findHint(inspection, empty) : undefined;
         if (hint !== undefined) hints.push(hint);
@@ -99,6 +109,19 @@ export function runWithHints(run: QueryRun, binder: Binder, plan: Plan): Promise
     run.notes.push(...hints);
     return { ...rows, batches };
   });
+}
+
+/**
+ * Returns the plan without the requests for the names of WHERE, if one that no device has would leave the result empty.
+ * `findEmptyItems` then looks them up only for such a result. A missing exact path is an error, so it cannot wait.
+ */
+function withoutLookups(plan: Plan, select: SelectStatement): Plan | undefined {
+  const { unreportedNames = [] } = plan.source;
+  if (unreportedNames.length === 0 || unreportedNames.some((paths) => paths.every(isExact))) return undefined;
+  const calls = expressionsOf(select).flatMap(callsIn);
+  const hidesNulls = calls.some((call) => call.function !== "and" && TAKES_NULL.includes(call.function));
+  if (hidesNulls || select.fill.length > 0) return undefined;
+  return { ...plan, source: { ...plan.source, unreportedNames: undefined } };
 }
 
 const NO_SUSPECTS: Suspects = {
@@ -163,7 +186,7 @@ async function findEmptyItems(inspection: Inspection, probes: Probes): Promise<R
   if (preview.failure !== undefined || empty.size === 0) return empty;
   // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
   const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
-  const unreported = checksFilters ? [...heldNames, ...filters] : heldNames;
+  const unreported = checksFilters || inspection.owesLookups ? [...heldNames, ...filters] : heldNames;
   const unsure = run.notes.length > 0 ? [] : namesOf(unreported).filter((name) => !name.startsWith("root."));
   if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) empty.clear();
   return empty;
