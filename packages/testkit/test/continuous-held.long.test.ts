@@ -76,6 +76,41 @@ describe("held values in continuous queries", () => {
     }
   });
 
+  it("test each device and level by itself, and weight the mean of locf", async () => {
+    const at = await plant();
+    const start = EPOCH_MS + 10_000;
+    await at.sql(
+      `INSERT INTO root.h.a(time, temp, kw) VALUES (${start}, 100, 1), (${start + 2500}, 20, 2)`,
+      `INSERT INTO root.h.b(time, temp, kw) VALUES (${start}, 20, 10), (${start + 2500}, 99, 20)`,
+      `INSERT INTO root.w.station(time, wind) VALUES (${start}, 3), (${start + 2500}, 6)`,
+    );
+    const windows = "GROUP BY time(2s)";
+    const queries = [
+      ["kw", "::(v)", "WHERE temp > 95", "1 -, - 20"],
+      ["kw", "::(v)", "WHERE temp > 50 AND root.w.station.wind > 5", "20"],
+      ["temp * kw", "a(v), root.q2.b(v)", "", "100 200, 40 1980"],
+      ["sum(kw)", "::(v)", `${windows} HAVING max(temp) > 95`, "1 -, - 20"],
+      ["sum(temp * kw)", "all(v)", `WHERE temp > 95 ${windows}, LEVEL = 1`, "100, 1980"],
+      ["avg(locf(kw))", "::(v)", windows, "1 10, 1.75 17.5"],
+    ];
+    for (const [i, [items, target, clauses]] of queries.entries())
+      await at.sql(
+        `CREATE CQ q${i} RESAMPLE EVERY 2s BEGIN SELECT ${items} INTO root.q${i}.${target} FROM root.h.* ${clauses} END`,
+      );
+    await at.runUntil(start + 7000);
+    for (const [i, [items, , clauses, expected]] of queries.entries()) {
+      const rows = await at.stored(`q${i}`, `time < ${start + 4000}`);
+      const values = rows.map((row) =>
+        row
+          .split(" ")
+          .slice(1)
+          .map((cell) => cell || "-")
+          .join(" "),
+      );
+      expect.soft(values.join(", "), `${items} ${clauses}`).toBe(expected);
+    }
+  });
+
   it("keep a result after the point before its window has expired", async () => {
     const at = await plant();
     const rows = Array.from({ length: 60 }, (_, i) => `(${EPOCH_MS + i * 1000}, ${i})`);
