@@ -4,6 +4,7 @@ import { expect, it } from "vitest";
 import { Client, type Outcome, type Query } from "./same-results/client.ts";
 import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
 import { type Difference, exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
+import { CORRECTION_NAMES } from "./same-results/corrections.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
 import { PREVIOUS } from "./support/releases.ts";
 
@@ -26,7 +27,7 @@ const CLAUSES =
   /^EXPLAIN|^SHOW|SELECT LAST|ALIGN BY \w+|LEVEL|(?<=GROUP BY |\), )TAGS|FILL|HAVING|FROM \(SELECT|EPISODE|locf|increase|time_weighted_avg|duration_if|time_shift/g;
 
 class Report {
-  readonly #counts = new Map<string, number>();
+  readonly #counts = new Map(CORRECTION_NAMES.map((name) => [`exception: ${name}`, 0]));
   differences = 0;
   withRows = 0;
   queries = 0;

@@ -2,6 +2,7 @@ import { inspect } from "node:util";
 import { expectedOf, hangsOnDigits } from "@ringtide/testkit/sql-model/random-answers";
 import { Unspecified } from "@ringtide/testkit/sql-model/sets/unspecified";
 import type { Cell, Outcome, Query } from "./client.ts";
+import { correctionOf } from "./corrections.ts";
 
 export interface Difference {
   readonly part: "error" | "columns" | "properties" | "notes" | "rows" | "blocks";
@@ -118,15 +119,31 @@ function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Com
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
 
-/** The permitted differences. Add a deliberate change of results here, and remove it after the next release. */
+export const groupsByTags = (sql: string): boolean => /GROUP BY (?:.*, )?TAGS\(/.test(sql);
+
+function explainsTagGroups({ query: { dialect, text }, coordinator, difference }: Comparison): boolean {
+  const isExplained = dialect === "ringtide" && text.startsWith("EXPLAIN") && groupsByTags(text);
+  return isExplained && coordinator !== "released" && ["rows", "blocks"].includes(difference.part);
+}
+
+/** A node of the release must give its old answer, and a current one the same answer in both clusters. */
+function correctionFor({ query, coordinator, actual, upgraded }: Comparison): string | undefined {
+  const code = actual.error?.code;
+  if (coordinator === "released" || (code !== undefined && code !== "SQL_SEMANTIC")) return undefined;
+  const isSame = [undefined, "blocks"].includes(firstDifference(query, upgraded, actual)?.part);
+  return isSame ? correctionOf(query, code !== undefined) : undefined;
+}
+
+/** The permitted differences, apart from the deliberate changes of results in `corrections.ts`. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": isNewlyAccepted,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
+  "EXPLAIN shows the new plan of GROUP BY TAGS": explainsTagGroups,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
 
 export function exceptionFor(comparison: Comparison): string | undefined {
-  return Object.keys(EXCEPTIONS).find((name) => EXCEPTIONS[name]?.(comparison));
+  return Object.keys(EXCEPTIONS).find((name) => EXCEPTIONS[name]?.(comparison)) ?? correctionFor(comparison);
 }

@@ -1,12 +1,12 @@
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
 import { randomPlant, TIME_SCALES } from "@ringtide/testkit/sql-model/held/random-plant";
-import { randomQuestion } from "@ringtide/testkit/sql-model/random-answers";
+import { randomQuestion, withRandomSpacing } from "@ringtide/testkit/sql-model/random-answers";
 import { randomFleet } from "@ringtide/testkit/sql-model/random-fleets";
 import { randomLast } from "@ringtide/testkit/sql-model/random-last";
 import type { RandomSeries } from "@ringtide/testkit/sql-model/random-properties";
 import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
-import { type Question, sqlOf } from "@ringtide/testkit/sql-model/random-selects";
+import { type Question, typedSql } from "@ringtide/testkit/sql-model/random-selects";
 import { type RandomData, randomData, randomValue, typeNameOf } from "@ringtide/testkit/sql-model/random-series";
 import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
 import { randomClockQuestion } from "@ringtide/testkit/sql-model/sets/random-clock";
@@ -21,6 +21,7 @@ import { DATABASE } from "../../compat/influxql/servers.ts";
 import { writePlant } from "../../support/write-plant.ts";
 import { IOTDB_DIALECTS, type Query } from "./client.ts";
 import type { Clusters } from "./clusters.ts";
+import { groupsByTags } from "./compare.ts";
 import { randomPlantQuery } from "./plant-queries.ts";
 
 export interface DataSet {
@@ -51,7 +52,7 @@ async function fewDevices(dice: Dice, clusters: Clusters): Promise<DataSet> {
     if (dice.chance(0.05)) return fillAtOneTime(dice, data);
     if (dice.chance(0.1)) return randomClockQuestion(dice, data, WITHOUT_NOW).question;
     if (dice.chance(0.15)) return dice.pick([randomLast, randomTagGroups, randomSearch, randomTagList])(dice, data).sql;
-    return withTagCondition(dice, randomQuestion(dice, data), data);
+    return withRandomSpacing(dice, withTagCondition(dice, randomQuestion(dice, data), data), data);
   });
 }
 
@@ -132,12 +133,16 @@ async function sqlDataSet(
   const nextQuery = (): Query => {
     const drawn = draw();
     const question = typeof drawn === "string" ? drawn : withLongWindows(drawn);
-    const sql = typeof question === "string" ? question.trim() : sqlOf(question);
-    const explain = sql.startsWith("SELECT") && dice.chance(0.12) ? dice.pick(["EXPLAIN ", "EXPLAIN ANALYZE "]) : "";
+    const sql = typeof question === "string" ? question.trim() : typedSql(question);
+    const dialect = dice.chance(0.55) ? "ringtide" : dice.pick(IOTDB_DIALECTS);
+    // GROUP BY TAGS has a new plan. The other dialects may not differ at all, so they compare its result.
+    const isExplainable = sql.startsWith("SELECT") && (dialect === "ringtide" || !groupsByTags(sql));
+    const explain = isExplainable && dice.chance(0.12) ? dice.pick(["EXPLAIN ", "EXPLAIN ANALYZE "]) : "";
+    const rules = { isIotdb: dialect !== "ringtide", mixesSets: dialect !== "ringtide" };
     return {
-      dialect: dice.chance(0.55) ? "ringtide" : dice.pick(IOTDB_DIALECTS),
+      dialect,
       text: explain + sql,
-      model: typeof question === "string" ? undefined : { question, data },
+      model: typeof question === "string" ? undefined : { question, data, rules },
     };
   };
   return { zone: data.zone, nextQuery };
