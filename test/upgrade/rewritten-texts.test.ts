@@ -54,6 +54,8 @@ const AGGREGATES = [
   "integral(t)",
   "avg(locf(t)), count(k)",
   "max(locf(t))",
+  "sum(locf(t) * locf(k)), min(locf(t))",
+  "count(locf(t))",
   "duration_if(t > 50)",
   "coalesce(avg(t), 0)",
 ];
@@ -86,6 +88,9 @@ function* statements(): Generator<string> {
     for (const inner of OF_POINTS)
       for (const clause of OF_AGGREGATES.slice(0, 4))
         yield `SELECT ${items} FROM (SELECT t, k FROM root.h.* WHERE time >= 0 AND time < 12 ${inner}) ${clause}`;
+  for (const items of ["avg(v)", "max(v), count(k)", "integral(v)"])
+    for (const clause of ["", "GROUP BY time(4ms)"])
+      yield `SELECT ${items} FROM (SELECT locf(t) AS v, k FROM root.h.a WHERE time >= 0 AND time < 12) ${clause}`;
   const inner =
     "(SELECT count_if(t > 50), percentile(t, 0.9) FROM root.h.* WHERE time >= 0 AND time < 12 ALIGN BY DEVICE)";
   yield `SELECT sum("count_if(t > 50)"), count(\`percentile(t, 0.9)\`) FROM ${inner}`;

@@ -28,11 +28,16 @@ function releasedCommands(created: string): readonly MetaCommand[] {
   const ofIotdb = { ...order("iotdb", query("iotdb", "count_if(t > 5)").replace("time(", "(")), dialect: "iotdb-1" };
   return [
     { kind: "createContinuousQuery", order: order("runs", query("runs", "count_if(t > 5)")), salt: "" },
-    { kind: "createContinuousQuery", order: order("held", query("held", "avg(locf(t))")), salt: "" },
+    {
+      kind: "createContinuousQuery",
+      order: order("held", query("held", "avg(locf(t)) * duration_if(t > 5)")),
+      salt: "",
+    },
     { kind: "createContinuousQuery", order: ofIotdb, salt: "" },
     { kind: "createAlert", order: order("runs", alert("count_if(t > 5)")), salt: "", labels: {} },
     { kind: "createAlert", order: order("sets", HELD_ALERT), salt: "", labels: {} },
     { kind: "createContinuousQuery", order: order("joint", JOINT), salt: "" },
+    { kind: "createContinuousQuery", order: order("total", query("total", "sum(locf(t))")), salt: "" },
     { kind: "saveDashboard", id: "hall", revision: 0, user: "root", atMs: 1, dashboard },
   ];
 }
@@ -51,6 +56,7 @@ it("runs the explicit form while the upgrade is held, and stores it once in a re
 
   expect(await at.rows("SELECT max(n) FROM root.runs.d")).toEqual(["1"]);
   expect(await at.rows("SELECT max(n) FROM root.joint.*")).toEqual(["1 1"]);
+  expect(await at.rows("SELECT sum(n) FROM root.total.d")).toEqual(["21"]);
   const firing = await at.rows("SHOW FIRING ALERTS");
   expect(firing).toEqual([expect.stringContaining("count_if(t > 5) = 1")]);
   expect(held.metaState.scheduledQueries.map(({ order }) => order.sql)).toEqual(texts);
@@ -77,6 +83,7 @@ it("runs the explicit form while the upgrade is held, and stores it once in a re
     [alert("count_if(t > 5, 1)"), 7, undefined],
     [HELD_ALERT, 7, ["tagSets"]],
     [JOINT.replace("WHERE t", "WHERE root.h.*.t"), 7, undefined],
+    [query("total", "sum(locf(t))").replace("GROUP", "WHERE t IS NOT NULL GROUP"), 7, undefined],
     [query("same", "count_if(t > 5, 2)"), 7, undefined],
   ]);
   expect(await own.rows("SHOW FIRING ALERTS")).toEqual(firing);

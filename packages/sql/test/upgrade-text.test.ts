@@ -36,6 +36,11 @@ describe("a text with an explicit form", () => {
     "SELECT coalesce(avg(a), 0), max(locf(a)), difference(avg(a)) FROM root.a.*, root.b.d GROUP BY time(1h)",
     "SELECT difference(avg(a)) FROM root.a.* GROUP BY time(1h) FILL(previous) ALIGN BY TAGS(line)",
     "SELECT avg(locf(a)) FROM root.a.d WHERE b IS NOT NULL",
+    "SELECT avg(locf(a)) FROM root.a.d⟦| WHERE a IS NOT NULL⟧ GROUP BY time(1h)",
+    "SELECT sum(locf(a) * locf(b)) FROM root.a.* WHERE⟦| (a IS NOT NULL OR b IS NOT NULL) AND⟧ time > 0 ALIGN BY DEVICE",
+    'SELECT sum(locf("t in")) AS s FROM root.a.d⟦| WHERE "t in" IS NOT NULL⟧ GROUP BY ([0, 9), 3ms) ORDER BY s',
+    "SELECT max(s) FROM (SELECT sum(locf(a)) AS s FROM root.a.d, root.a.e⟦| WHERE a IS NOT NULL⟧ ALIGN BY DEVICE)",
+    "SELECT avg(v) FROM (SELECT locf(a) AS v, b FROM root.a.d WHERE time > 0) AS t⟦| WHERE v IS NOT NULL⟧",
     "SELECT LAST a, b FROM root.a.*",
     "SHOW DEVICES root.a.**",
   ])("%s", (marked) => {
@@ -54,6 +59,13 @@ describe("a text with an explicit form", () => {
       differences: ["countIf", "devices"],
       changes: [],
     });
+  });
+
+  it("keeps a continuous query with a sum of locf running", () => {
+    const { before, after } = versionsOf(
+      "CREATE CQ q BEGIN SELECT sum(locf(a)) INTO root.b.d(s) FROM root.a.d⟦| WHERE a IS NOT NULL⟧ GROUP BY time(1h) END",
+    );
+    expect(upgradeText(before, STORED)).toEqual({ sql: after, differences: ["locf"], changes: [] });
   });
 
   it("keeps the names of an alert's values", () => {
@@ -84,9 +96,13 @@ describe("a text without one", () => {
     ["tagSets", "SELECT count_if(b⟦|, 1⟧) FROM root.a.* ALIGN BY TAGS(line)"],
     ["tagSets", "SELECT a FROM root.a.* FILL(previous) ALIGN BY TAGS(line)"],
     ["tagSets", "SELECT count_if(b, 2) FROM (SELECT b FROM root.a.* ALIGN BY DEVICE)"],
-    ["locf", "SELECT avg(locf(a)) FROM root.a.d GROUP BY time(1h)"],
-    ["locf", "SELECT sum(locf(a) * locf(b)) FROM root.a.* WHERE time > 0 ALIGN BY DEVICE"],
-    ["locf", "SELECT avg(v) FROM (SELECT locf(a) AS v, b FROM root.a.d)"],
+    ["devices", "SELECT sum(locf(a)) FROM root.a.*⟦| WHERE a IS NOT NULL⟧ GROUP BY time(1h)"],
+    ["devices", "SELECT sum(locf(a)) FROM root.a.* WHERE a IS NOT NULL GROUP BY time(1h)"],
+    ["locf", "SELECT avg(locf(a)), count(b) FROM root.a.* GROUP BY TAGS(line)"],
+    ["locf", "SELECT avg(locf(a*)) FROM root.a.d GROUP BY time(1h)"],
+    ["locf", "SELECT avg(locf(a)), duration_if(b) FROM root.a.d GROUP BY time(1h)"],
+    ["locf", "SELECT sum(locf(a)) FROM root.a.d WHERE time < 5 OR time > 9"],
+    ["locf", "SELECT avg(locf(a)) FROM (SELECT a, b FROM root.a.d)"],
     ["invalid", "SELECT count_if(b FROM root.a.d WHERE t = 'on"],
   ])("is reported as %s: %s", (change, marked) => {
     const { before, after } = versionsOf(marked);

@@ -5,7 +5,7 @@ import { type Clock, Pacer, supports } from "@ringtide/common";
 import type { Remark } from "@ringtide/proto";
 import { MEANING_CHANGES, needsUpgrade, upgradedDefinition } from "@ringtide/session";
 import { type MeaningChange, SQL_VERSION } from "@ringtide/sql";
-import { upgradedDashboard, upgradePanels } from "./dashboards.ts";
+import { upgradedDashboard } from "./dashboards.ts";
 import type { ChangedStatement, Evidence } from "./facts.ts";
 
 const RETRY_MS = 1000;
@@ -53,7 +53,8 @@ async function rewriteDashboards(
   for (const saved of metaState.dashboards.list) {
     if (saved.sqlVersion !== undefined) continue;
     const { id, revision } = saved;
-    const rewrite = { id, revision, sqlVersion: SQL_VERSION, ...upgradePanels(saved.dashboard, record.precision) };
+    const { dashboard, changes = [] } = upgradedDashboard(saved, record.precision);
+    const rewrite = { id, revision, sqlVersion: SQL_VERSION, dashboard, changes };
     const { affected } = await coordinator.writeMeta(undefined, { kind: "rewriteDashboard", ...rewrite });
     if (affected > revision) logger.info("rewrote the panels of a dashboard to keep their meaning", { id });
   }

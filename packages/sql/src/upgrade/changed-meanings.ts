@@ -61,10 +61,17 @@ export function hasJointColumns(select: SelectStatement): boolean {
     relativeNamesIn([expression]).filter((name) => isSeveral || spansDevices(name)).length;
   const windows = select.groupByRows?.windows;
   const splitsAtAnyRow = windows?.kind === "session" || (windows && "ignoresNull" in windows && !windows.ignoresNull);
+  const dependsOnRows = splitsAtAnyRow === true || aggregatedLocfByRows(select) || testsRowsOfLocf(select);
   return [...select.items, ...(select.orderBy ?? [])].some(({ expression }) => {
     const count = countSpanning(expression);
-    return count > 1 || (count === 1 && (splitsAtAnyRow === true || callsIn(expression).some(readsEmptyRows)));
+    return count > 1 || (count === 1 && (dependsOnRows || callsIn(expression).some(readsEmptyRows)));
   });
+}
+
+/** The condition of `explicitRows` must stay relative if a text is upgraded again. */
+function testsRowsOfLocf(select: SelectStatement): boolean {
+  const tests = select.where === undefined ? [] : callsIn(select.where);
+  return tests.some((call) => call.function === "is null") && callsOf(select).some(aggregatesLocf);
 }
 
 function readsEmptyRows(call: Call): boolean {

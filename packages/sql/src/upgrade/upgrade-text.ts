@@ -22,6 +22,7 @@ import {
 } from "./changed-meanings.ts";
 import { type Edit, EditedText } from "./edited-text.ts";
 import { explicitCalls } from "./explicit-calls.ts";
+import { explicitRows } from "./explicit-rows.ts";
 
 /** The version of Ringtide's SQL, which is stored with a text. A text without one has the meaning that 0.6.0 gave it. */
 export const SQL_VERSION = 7;
@@ -48,18 +49,19 @@ export interface UpgradedText {
 
 interface Reading {
   readonly statement: Statement;
-  readonly tokens: readonly IToken[];
   /** The offsets of the strings that are texts, and not names. */
   readonly texts: ReadonlySet<number>;
 }
 
 export function upgradeText(sql: string, options: UpgradeOptions): UpgradedText {
-  const calls = explicitCalls(tokensOf(sql, options), "'");
+  const written = tokensOf(sql, options);
+  const calls = explicitCalls(written, "'");
   const withCalls = new EditedText(sql, calls);
   const reading = read(withCalls.text, options);
   if (reading === undefined) return { sql, differences: ["invalid"], changes: ["invalid"] };
 
-  const { statement } = reading;
+  const { statement, texts } = reading;
+  const tokens = calls.length === 0 ? written : tokensOf(withCalls.text, options);
   const levels = selectsOf(statement);
   const innermost = levels.at(-1);
   const isJoint = innermost !== undefined && (hasJointColumns(innermost) || jointConditionNames(innermost).length > 0);
@@ -68,16 +70,25 @@ export function upgradeText(sql: string, options: UpgradeOptions): UpgradedText 
   if (fullPaths === undefined) changes.push("devices");
   if (statement.kind === "createAlert" ? alertInterleavedDevices(statement) : levels.some(interleavedDevices))
     changes.push("tagSets");
-  if (levels.some(aggregatedLocfByRows)) changes.push("locf");
+  const rows = withExplicitRows(withCalls.text, tokens, levels, options);
+  if (rows === undefined) changes.push("locf");
   const rewritten = calls.map(({ change }): MeaningChange => change);
-  const differences = [...new Set([...rewritten, ...(isJoint ? (["devices"] as const) : []), ...changes])];
+  if (isJoint) rewritten.push("devices");
+  if (rows?.length !== 0) rewritten.push("locf");
+  const differences = [...new Set([...rewritten, ...changes])];
 
   const columns = calls.length === 0 ? [] : renamedColumns(levels);
-  const edits = [...singleQuotedTexts(withCalls.text, reading), ...columns, ...(fullPaths ?? [])];
+  const edits = [
+    ...singleQuotedTexts(withCalls.text, tokens, texts),
+    ...columns,
+    ...(fullPaths ?? []),
+    ...(rows ?? []),
+  ];
   const inOriginal = edits.map((edit) => ({ ...edit, offset: withCalls.originalOffset(edit.offset) }));
   const explicit = new EditedText(sql, [...calls, ...inOriginal]);
   if (explicit.text.length > options.maxLength) return { sql, differences, changes: differences };
-  const valueNames = statement.kind === "createAlert" ? valueNamesOf(explicit, options) : undefined;
+  const valueNames =
+    statement.kind === "createAlert" && explicit.text !== sql ? valueNamesOf(explicit, options) : undefined;
   return { sql: explicit.text, differences, changes, ...(valueNames && { valueNames }) };
 }
 
@@ -110,7 +121,7 @@ function readAs(sql: string, options: UpgradeOptions, resolvesQuotedNames: boole
   try {
     const { stored } = options;
     const statement = stored === undefined ? parse(sql, how) : parseStored(sql, how, stored.hasWholeNames);
-    return { statement, tokens: tokensOf(sql, options), texts };
+    return { statement, texts };
   } catch (error) {
     if (error instanceof RingtideError) return undefined;
     throw error;
@@ -127,7 +138,7 @@ function selectsOf(statement: Statement): readonly SelectStatement[] {
 const IN_SINGLE_QUOTES: Readonly<Record<string, string>> = { '""': '"', "'": "''" };
 
 /** A text in double quotes is refused once a series has that name. */
-function singleQuotedTexts(sql: string, { tokens, texts }: Reading): readonly Edit[] {
+function singleQuotedTexts(sql: string, tokens: readonly IToken[], texts: Reading["texts"]): readonly Edit[] {
   return tokens
     .filter(({ startOffset }) => sql[startOffset] === '"' && texts.has(startOffset))
     .map((token) => {
@@ -187,6 +198,22 @@ function withFullPaths(sql: string, select: SelectStatement, options: UpgradeOpt
   );
   const found = pathsOf(result).map(({ text }) => text);
   return JSON.stringify(found) === JSON.stringify(expected) ? edits : undefined;
+}
+
+/** Returns undefined if the rows of an aggregate of `locf` cannot be named. */
+function withExplicitRows(
+  sql: string,
+  tokens: readonly IToken[],
+  levels: readonly SelectStatement[],
+  options: UpgradeOptions,
+): readonly Edit[] | undefined {
+  const edits = levels.flatMap((select, level) =>
+    aggregatedLocfByRows(select) ? [explicitRows(sql, tokens, select, level)] : [],
+  );
+  if (!edits.every((edit) => edit !== undefined)) return undefined;
+  if (edits.length === 0) return edits;
+  const statement = read(new EditedText(sql, edits).text, options)?.statement;
+  return statement === undefined || selectsOf(statement).some(aggregatedLocfByRows) ? undefined : edits;
 }
 
 function pathsOf(select: SelectStatement): readonly PathText[] {
