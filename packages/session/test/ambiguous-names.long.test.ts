@@ -121,6 +121,14 @@ describe("a stored statement", () => {
     expect(await at.rows("SHOW CONTINUOUS QUERIES")).toEqual([expect.stringContaining("max(a - b)*2")]);
   });
 
+  it("calculates in an alert, which takes no wildcard, even if one would match", async () => {
+    await at.sql(
+      "INSERT INTO root.v.d(time, t, t2) VALUES (1, 1, 1)",
+      "CREATE ALERT twice ON root.v.* WHEN max(t*2)>5 OVER 1m",
+    );
+    expect((await at.rows("SHOW ALERTS")).join()).toContain("max(t * 2)");
+  });
+
   it("is refused if the series do not show its meaning", async () => {
     expect(await refusal(at.sql(continuous("early", "max(x-y)")))).toContain(
       "create the series first, or write `x-y` for the series, or x - y for the calculation",

@@ -118,8 +118,11 @@ async function loadOperands(
   return { open, isShort };
 }
 
-function wholesOf(names: readonly SignedName[]): readonly UsedPath[] {
-  return names.filter(({ mayBeName }) => mayBeName).map((name) => [pathOfText(name.text), name]);
+function wholesOf(names: readonly SignedName[]): Iterable<UsedPath> {
+  return names
+    .values()
+    .filter(({ mayBeName }) => mayBeName)
+    .map((name): UsedPath => [pathOfText(name.text), name]);
 }
 
 function* pathsOf(names: readonly SignedName[]): Generator<UsedPath> {

@@ -42,9 +42,9 @@ export class NameLookup {
   readonly #pacer: Pacer;
   readonly #known = new Map<string, boolean>();
 
-  constructor({ scopes, use }: AmbiguousNames, matching: MatchingPatterns, pacer: Pacer) {
+  constructor({ scopes, use, takesWildcards }: AmbiguousNames, matching: MatchingPatterns, pacer: Pacer) {
     this.#scopes = scopes.map((scope) => scopeOf(scope, use === "deletion"));
-    this.#takesWildcards = use !== "deletion";
+    this.#takesWildcards = takesWildcards;
     this.#matching = matching;
     this.#pacer = pacer;
   }

@@ -59,6 +59,8 @@ interface QuotedName extends ScopedName {
 
 export interface AmbiguousNames {
   readonly use: "query" | "into" | "stored" | "deletion";
+  /** False where a name cannot be a wildcard. */
+  readonly takesWildcards: boolean;
   /** The outermost first. */
   readonly scopes: readonly NameScope[];
   readonly signed: readonly SignedName[];
@@ -123,7 +125,8 @@ class NameFinder {
     for (let at = first; at < this.#tokens.length; ) at = this.#read(at);
     if (this.#scopes.length > MAX_SUBQUERY_DEPTH + 1) return undefined;
     if (this.#signed.length === 0 && this.#quoted.length === 0) return undefined;
-    return { use: this.#use, scopes: this.#scopes, signed: this.#signed, quoted: this.#quoted };
+    const takesWildcards = this.#use !== "deletion" && !this.#isAlert;
+    return { use: this.#use, takesWildcards, scopes: this.#scopes, signed: this.#signed, quoted: this.#quoted };
   }
 
   #typeAt(at: number): TokenType | undefined {
