@@ -101,8 +101,10 @@ async function findNearestPoints(
       );
     return lists.get(own)?.[series];
   });
-  // The engine looks up a list of devices only once.
-  const isSameList = all.length === request.devices.length && all.every(({ device }, at) => device === at);
+  // The engine looks up a list of devices only once, together with their series.
+  const isSameList =
+    all.length === request.devices.length &&
+    all.every(({ device }, at) => device === at && singles[at] === request.seriesOf(device));
   const devices = isSameList ? request.devices : all.map(({ device }) => request.devices[device] as string);
   const { descending } = request;
   const scan = async (range: TimeRange, maxRows: number | undefined, minRows: number): Promise<void> => {
