@@ -116,7 +116,7 @@ function stagesOf(
   const ofAggregates = operands.all.some(({ kind }) => kind === "call");
   // Held values at a single time give every device a row, with or without a point.
   const range = held?.select.parameters.range;
-  const needsPoints = range === undefined || range.from !== range.to;
+  const needsPoints = range === undefined || range.from !== range.to || held?.rules.hasIntervals === true;
   const ofPoints = !ofAggregates && needsPoints;
   const compute = filtered({ kind: "compute", items, needsValue: !ofAggregates, ofPoints }, having, operands, now);
   const withWhere = (step: ComputeStep, read: Distinct): ComputeStep =>
