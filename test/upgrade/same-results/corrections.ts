@@ -12,6 +12,7 @@ import {
   hasValueGroups,
   isAggregate,
   isChoice,
+  locfColumnOf,
   parse,
   type SelectStatement,
   seriesIn,
@@ -138,11 +139,9 @@ function isOfLocf(call: Call): boolean {
 }
 
 function aggregatesLocfColumn(select: SelectStatement): boolean {
-  const columns = (select.subquery?.select.items ?? []).flatMap(({ expression, alias }) =>
-    expression.kind === "call" && expression.function === "locf" ? (alias ?? []) : [],
-  );
+  const items = select.subquery?.select.items ?? [];
   const coversTime = (call: Call): boolean => ["avg", "integral", "min_value", "max_value"].includes(call.function);
-  return callsOf(select).some((call) => coversTime(call) && namesIn(call).some((name) => columns.includes(name)));
+  return callsOf(select).some((call) => coversTime(call) && locfColumnOf(call, items) !== undefined);
 }
 
 function usesConsecutiveRowsOfSets(select: SelectStatement): boolean {

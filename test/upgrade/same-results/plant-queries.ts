@@ -7,6 +7,8 @@ import { heldSql, randomHeldQuery } from "@ringtide/testkit/sql-model/held/rando
 const AGGREGATES = ["count", "sum", "avg", "min", "max", "last", "median", "increase", "time_weighted_avg", "integral"];
 
 export function randomPlantQuery(dice: Dice, plant: Plant): string {
+  // The release's windows reach until now, and only long ones are the same in all requests.
+  if (dice.chance(0.03)) return `SELECT count(power) FROM ${PLANT}.** GROUP BY time(1000d)`;
   if (dice.chance(0.5)) return composedQuery(dice, plant);
   for (;;) {
     const query = randomHeldQuery(dice, plant);
@@ -47,6 +49,7 @@ function composedQuery(dice: Dice, plant: Plant): string {
     `lag(${aggregate}, 1)`,
     `time_shift(${aggregate}, ${interval})`,
     "avg(power * 2)",
+    `count_if(power > 5${dice.pick(["", ", 2"])})`,
   ]);
   const inner =
     key === "" && dice.chance(0.4)

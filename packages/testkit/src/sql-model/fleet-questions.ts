@@ -27,10 +27,11 @@ export function randomFleetQuestion(dice: Dice, data: RandomData): Question {
 
 /**
  * The item `*` also finds devices below those of FROM. Whether a condition reads their series is unspecified, and depends
- * on where it runs.
+ * on where it runs. So is whether FILL does, if it looks before the range.
  */
-function filtersNested({ items, from, where }: Question): boolean {
-  const readsSeries = where !== undefined && seriesTexts(where).length > 0;
+function filtersNested({ items, from, where, clauses }: Question): boolean {
+  const readsSeries =
+    where !== undefined && (seriesTexts(where).length > 0 || (clauses.fill.length > 0 && items.length > 1));
   return readsSeries && items.flatMap(seriesTexts).includes("*") && !from.every((path) => path.endsWith("**"));
 }
 

@@ -21,9 +21,10 @@ export function beforeRange(
   return { ...statement, where: rest.reduce((all, test) => callOf("and", [all, test]), isEarlier) };
 }
 
+/** Splits a test with two bounds. */
 function withoutBetween(test: Expression): readonly Expression[] {
-  if (test.kind !== "call" || test.function !== "between") return [test];
-  const [value, low, high] = test.inputs as [Expression, Expression, Expression];
+  if (test.kind !== "call" || !["between", "="].includes(test.function)) return [test];
+  const [value, low, high = low] = test.inputs as [Expression, Expression, Expression?];
   return value.kind === "time" ? [callOf(">=", [value, low]), callOf("<=", [value, high])] : [test];
 }
 

@@ -38,6 +38,8 @@ interface Part {
   readonly passes: (row: Row) => boolean;
   /** The series that the condition reads. */
   readonly filters: readonly string[];
+  /** Series that give the part rows even if no column reads them, because the match lacks another operand. */
+  readonly selected?: readonly string[];
 }
 
 /** A column of the result, and the aggregates that it is computed from. */
@@ -203,7 +205,8 @@ export function needsOneDevice(statement: SelectStatement, all: readonly Series[
   const seesAllRows = ({ function: name, parameters }: Call) =>
     name === "count_time" || (name === "count_if" && parameters?.get("ignoreNull")?.toLowerCase() === "false");
   if (alignByDevice || (groupByRows === undefined && !calls.some(seesAllRows))) return false;
-  return matchesOf(statement, sideBySide(statement, all, false).find).size > 1;
+  const matches = matchesOf(statement, sideBySide(statement, all, false).find);
+  return new Set(Array.from(matches, pathOfMatch)).size > 1;
 }
 
 /**
@@ -243,6 +246,10 @@ function sideBySide(statement: SelectStatement, all: readonly Series[], isIotdb:
   const byMatch = once((text) => Map.groupBy(among(isFull(text) ? all : compared, text), ({ scope }) => scope));
   const series = new Map(all.map((one) => [one.path, one]));
   const types = new Map(all.map(({ path, type }) => [path, type]));
+  const selectedByMatch = Map.groupBy(
+    readTexts(statement).flatMap((text) => find(text)),
+    ({ scope }) => scope,
+  );
   const partsOf = (match: string | undefined): readonly Part[] => {
     const names = once((text) => [
       ...new Set(
@@ -252,9 +259,14 @@ function sideBySide(statement: SelectStatement, all: readonly Series[], isIotdb:
       ),
     ]);
     const passes = (row: Row) => where === undefined || holds(where, row, names);
-    return [{ device: undefined, series, types, passes, filters: textsIn(where).flatMap(names) }];
+    const selected = match === undefined ? [] : (selectedByMatch.get(match) ?? []).map(({ name }) => name);
+    return [{ device: undefined, series, types, passes, filters: textsIn(where).flatMap(names), selected }];
   };
   return { partsOf, find };
+}
+
+function pathOfMatch(match: string | undefined): string | undefined {
+  return match?.replace(/ \d+$/, "");
 }
 
 /** The longest path that `from` stands for if `text` finds the series. */
@@ -374,7 +386,7 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
   const mark = seriesTexts(call).some((text) => text.endsWith("*")) ? NO_ALIAS : "";
   return Array.from(joined, ([path, same]) => {
     const distinct = [...new Map(same.map((one) => [one.inputs.flat().flatMap(seriesTexts).join(), one])).values()];
-    const match = same[0]?.scope?.replace(/ \d+$/, "");
+    const match = pathOfMatch(same[0]?.scope);
     return {
       call,
       prefix: 0,
@@ -451,7 +463,7 @@ function isConstant(expression: Expression): boolean {
 
 /** A row for each time at which a selected series has a point, if the condition holds. */
 function readRows(part: Part, names: readonly string[]): readonly Row[] {
-  const selected = names.flatMap((name) => part.series.get(name) ?? []);
+  const selected = [...names, ...(part.selected ?? [])].flatMap((name) => part.series.get(name) ?? []);
   const times = [...new Set(selected.flatMap(({ points }) => [...points.keys()]))].sort((a, b) => (a < b ? -1 : 1));
   const all = [...new Set([...names, ...part.filters])];
   return times.map((time) => rowAt(time, part, all)).filter(part.passes);

@@ -179,8 +179,11 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
   if (dice.chance(0.1)) items.push(isAggregated ? "avg(@temp*@kw)" : "@temp*1.5+32");
   const selectsAll = dice.chance(0.05) && source.wildcard === "" && !source.from.endsWith("**");
   const hasTime = !isAggregated || hasWindows;
+  // A condition still holds at the instant of a maximum age, so these would see it if another machine has a point there.
+  const seesInstants = items.some((item) => /^(?:max|last)\(locf/.test(item));
+  const filter = seesInstants ? condition.map((text) => text.replaceAll(", 3ms)", ")")) : condition;
   const clauses = [
-    clause("WHERE ", [...range, ...condition], " AND "),
+    clause("WHERE ", [...range, ...filter], " AND "),
     clause("GROUP BY ", groups, ", "),
     clause("HAVING ", having, ""),
     clause("FILL", fill, ""),

@@ -68,7 +68,9 @@ function partitionRows(
   if (isRaw(query)) {
     const timesOf = (machine: Machine): bigint[] =>
       model.rowTimes(machine, ALL_TIME).filter((time) => query.items.some((item) => model.reads(machine, item, time)));
-    const own = new Map(machines.map((machine) => [machine, new Set(timesOf(machine))]));
+    const own = new Map(
+      columns.flatMap((column) => column.machines).map((machine) => [machine, new Set(timesOf(machine))]),
+    );
     for (const time of sortedTimes([...own.values()].flatMap((times) => [...times]))) {
       const values = columns.map(({ item, machines: [first] }) => {
         const machine = first as Machine;
