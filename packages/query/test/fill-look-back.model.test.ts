@@ -78,3 +78,26 @@ it.each(["time(10ms)", "time(1mo)"])("an empty range has no rows with GROUP BY %
   const sql = `SELECT last_value(*) FROM root.f.* WHERE time >= 5 AND time < 5 GROUP BY ${windows} FILL(previous)`;
   expect((await cluster.rows(sql)).rows).toEqual([]);
 });
+
+const RANGES = ["[60000, 72000)", "(60000, 72000]", "[59500, 61000)", "(63000, 64500]"];
+const INTERVALS = ["2s", "3s", "1s, 3s", "5s, 2s", "1d"];
+
+it.each(seeds(amount(2, 40)))("sets of one device fill GROUP BY a range as devices do, seed %i", async (seed) => {
+  const dice = new Dice(seed);
+  const series = randomSeries(dice).filter(({ device }) => /d[13]$/.test(device));
+  const cluster = TestCluster.naive(series, ["root.f"], 3);
+  for (let count = 0; count < 25; count++) {
+    const items = dice.pick(["last_value(a), avg(b)", "max_time(a)", "sum(a) + sum(b), min(c)", "var_samp(a * 2)"]);
+    const where = dice.pick(["", "", "WHERE c > 2", "WHERE time >= 52500", "WHERE time < 63500 AND a != 2"]);
+    const windows = `GROUP BY (${dice.pick(RANGES)}, ${dice.pick(INTERVALS)})`;
+    const fill = `FILL(${dice.pick(["previous", "previous", "previous, 4s", "previous, 300s"])})`;
+    const sql = `SELECT ${items} FROM root.f.** ${where} ${windows} ${fill} ${dice.pick(["", "ORDER BY TIME DESC"])}`;
+    const { rows } = await cluster.rows(`${sql} ALIGN BY TAGS(site)`);
+    // A tag set without points in the range has no windows.
+    const sites = new Set(rows.map(({ values }) => values[0]));
+    const expected = (await cluster.rows(`${sql} ALIGN BY DEVICE`)).rows
+      .map(({ time, values }) => ({ time, values: values.with(0, /site:(.)/.exec(String(values[0]))?.[1] ?? null) }))
+      .filter(({ values }) => sites.has(values[0]));
+    expect(rows.map(rounded), sql).toEqual(expected.map(rounded));
+  }
+});

@@ -1,15 +1,15 @@
-/* Finds the values from before the range of WHERE with which FILL(previous) starts, for many partitions at a time. */
+/* Finds the values from before the range with which FILL(previous) starts, for many partitions at a time. */
 
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
-import { callsIn, type Expression, roughTicks, seriesIn } from "@ringtide/sql";
-import { columnAt, isPresent, MIN_TIME, type Point, timeAt, type Value, valueAs, valueAt } from "@ringtide/tsfile";
+import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
+import { columnAt, isPresent, type Point, timeAt, type Value, valueAs, valueAt } from "@ringtide/tsfile";
 import { TAKES_NULL } from "../expressions/nulls.ts";
 import type { LookBack, OperandColumn, RowColumn, Rows, RowsPlan } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { isCount } from "../plan/clauses.ts";
-import { clockWindowAt } from "../plan/clock.ts";
+import { type EarlierWindows, earlierWindowsOf } from "../plan/earlier-windows.ts";
 import { EarlierPlans } from "../plan/look-back.ts";
 import type { PlanContext } from "../plan/select.ts";
 import { earlier, hullOf, later } from "../ranges.ts";
@@ -53,8 +53,7 @@ export class EarlierValues {
   readonly #columns: readonly RowColumn[];
   readonly #floors: readonly bigint[];
   readonly #runPlan: RunPlan;
-  /** What the first attempt reads: a window, or a second of rows. */
-  readonly #unitTicks: bigint;
+  readonly #windows: EarlierWindows;
 
   constructor(
     query: QueryRun,
@@ -62,17 +61,15 @@ export class EarlierValues {
     { columns, fills }: { readonly columns: readonly RowColumn[]; readonly fills: readonly (ColumnFill | undefined)[] },
     runPlan: RunPlan,
   ) {
-    const { clock, range } = lookBack;
-    const { precision } = query.options;
+    const { range } = lookBack;
     this.#query = query;
     this.#lookBack = lookBack;
     this.#plans = new EarlierPlans(lookBack);
     this.#columns = columns;
     this.#runPlan = runPlan;
-    this.#unitTicks = clock === undefined ? 1000n * TICKS_PER_MS[precision] : roughTicks(clock.interval, precision);
-    const firstRow = this.#windowAt(range.to + 1n).from;
+    this.#windows = earlierWindowsOf(lookBack, query.options);
     this.#floors = fills.map((rule) =>
-      rule?.before === undefined ? range.from : later(range.from, firstRow - rule.before),
+      rule?.before === undefined ? range.from : later(range.from, this.#windows.origin - rule.before),
     );
   }
 
@@ -88,7 +85,7 @@ export class EarlierValues {
       await this.#skipToLastPoints(open);
       const nearest = this.#nearest(open.filter(isOpen));
       if (nearest.length === 0) break;
-      await (this.#lookBack.clock === undefined ? this.#readRows(nearest) : this.#readWindows(nearest));
+      await (this.#lookBack.select.timeWindows === undefined ? this.#readRows(nearest) : this.#readWindows(nearest));
     }
     const found = new Map(Array.from(wanted.keys(), (partition) => [partition, [] as (Point | undefined)[]]));
     for (const { partition, position, point } of all) (found.get(partition) as (Point | undefined)[])[position] = point;
@@ -108,7 +105,7 @@ export class EarlierValues {
       search.end = earlier(search.end, this.#lastTimeOf(column, own, ({ time }) => time) ?? range.from - 1n);
       if (!this.#plans.isLastPoint(column.item)) continue;
       const point = own?.get(seriesOf(column)[0] as string);
-      if (point !== undefined) this.#complete(search, { time: this.#windowAt(point.time).from, value: point.value });
+      if (point !== undefined) this.#complete(search, { time: this.#windows.labelAt(point.time), value: point.value });
     }
   }
 
@@ -116,7 +113,7 @@ export class EarlierValues {
   async #skipByStatistics(searches: readonly Search[], range: TimeRange): Promise<void> {
     const maxTicks = MAX_PARTIAL_MS * TICKS_PER_MS[this.#query.options.precision];
     let missing = searches;
-    for (let ticks = this.#unitTicks * GROWTH ** 2n; missing.length > 0; ticks *= GROWTH ** 2n) {
+    for (let ticks = this.#windows.unitTicks * GROWTH ** 2n; missing.length > 0; ticks *= GROWTH ** 2n) {
       const from = ticks > maxTicks ? range.from : later(range.from, range.to - ticks);
       missing = await this.#skipToLastTimes(missing, { from, to: range.to }, false);
     }
@@ -168,20 +165,20 @@ export class EarlierValues {
   #nearest(searches: readonly Search[]): readonly Search[] {
     const sorted = searches.toSorted((a, b) => Number(b.end - a.end));
     const { to } = this.#lookBack.range;
-    const distance = later(to - (sorted[0]?.end ?? to), GROWTH * this.#unitTicks);
+    const distance = later(to - (sorted[0]?.end ?? to), GROWTH * this.#windows.unitTicks);
     return sorted.filter(({ end }) => to - end <= MAX_DISTANCE_RATIO * distance);
   }
 
   #nextRange(searches: readonly Search[]): TimeRange {
     return this.#rangeOf(searches, ({ floor, end, attempts }) =>
-      later(floor, end - this.#unitTicks * GROWTH ** attempts),
+      later(floor, end - this.#windows.unitTicks * GROWTH ** attempts),
     );
   }
 
   /** It includes the last window whole, because the series of a column may have their points anywhere in it. */
   #rangeOf(searches: readonly Search[], fromOf: (search: Search) => bigint): TimeRange {
     const last = searches.map(({ end }) => end).reduce(later);
-    return { from: searches.map(fromOf).reduce(earlier), to: this.#windowAt(last).to };
+    return { from: searches.map(fromOf).reduce(earlier), to: this.#windows.at(last).to };
   }
 
   async #readRows(searches: readonly Search[]): Promise<void> {
@@ -201,7 +198,8 @@ export class EarlierValues {
     }
     if (searches.length === 0) return;
     const { windows, starts } = this.#nextWindows(searches);
-    const range = windows.reduce(hullOf);
+    const hull = windows.reduce(hullOf);
+    const range = { from: later(hull.from, this.#lookBack.range.from), to: hull.to };
     const partitions = partitionsOf(Array.from(starts.keys()));
     const points = await this.#read((context) => this.#plans.rows(partitions, range, windows, context), nameOf);
     for (const [search, start] of starts) this.#advance(search, points, start);
@@ -220,7 +218,7 @@ export class EarlierValues {
     for (const search of searches) {
       let start = search.end + 1n;
       for (let left = earlier(GROWTH ** search.attempts, share); left > 0n && start > search.floor; left--) {
-        const window = this.#windowAt(start - 1n);
+        const window = this.#windows.at(start - 1n);
         if (windows.size === maxWindows && !windows.has(window.from)) break;
         windows.set(window.from, window);
         start = window.from;
@@ -230,18 +228,11 @@ export class EarlierValues {
     return { windows: Array.from(windows.values()).sort((a, b) => Number(a.from - b.from)), starts };
   }
 
-  /** Without windows, each time is one. The window that the range cuts ends before the range. */
-  #windowAt(time: bigint): TimeRange {
-    const { clock, range } = this.#lookBack;
-    if (clock === undefined) return { from: time, to: time };
-    const [from, next] = clockWindowAt(clock, time, this.#query.options);
-    return { from: later(from, MIN_TIME), to: earlier(next - 1n, range.to) };
-  }
-
   /** The request has read everything of the search from `start` on, but before that only parts, for other searches. */
   #advance(search: Search, points: LastPoints, start: bigint): void {
     const point = points.get(search.partition)?.get(nameOf(this.#columns[search.position] as RowColumn));
-    if (point !== undefined && point.time >= start) this.#complete(search, point);
+    if (point !== undefined && point.time >= start)
+      this.#complete(search, { time: this.#windows.labelAt(point.time), value: point.value });
     search.end = start - 1n;
     search.attempts++;
   }

@@ -1,4 +1,5 @@
 import { nameOfNode, TICKS_PER_MS } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
 import {
   type CalendarOptions,
   callsIn,
@@ -28,7 +29,7 @@ import {
   WHOLE,
 } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
-import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
+import { ALL_TIMES, intersectRanges, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import type { PlannedItems } from "./items.ts";
 import { keyNamedBy } from "./keys.ts";
 import { rangeOf } from "./range.ts";
@@ -157,28 +158,40 @@ export function limited(offset: number, limit: number | undefined): readonly Lim
   return offset === 0 && limit === undefined ? [] : [{ kind: "limit", offset, limit }];
 }
 
-/** Returns how FILL(previous) searches before the range of WHERE, if it does. `keys` are those of the partitions it fills. */
+/** Returns how FILL(previous) searches before the range, if it does. `keys` are those of the partitions it fills. */
 export function lookBackOf(
   select: BoundSelect,
   { items }: RowClauses,
   keys: readonly string[],
   { now, rules = OWN_RULES }: QueryOptions,
 ): LookBack | undefined {
-  const { fill, parameters, timeWindows, input } = select;
-  const { range = ALL_TIMES } = parameters;
-  if (range.from === MIN_TIME || isEmptyRange(range)) return undefined;
+  const { fill, timeWindows, input } = select;
   if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return undefined;
   if (rules.fillsFromOutside !== "always" || select.fillsWithinRange === true) return undefined;
   if (input.of !== "series" || input.rowMarker !== undefined || select.groupByRows !== undefined) return undefined;
-  if (timeWindows === undefined ? select.isSingleTime : timeWindows.kind !== "clock") return undefined;
+  // Single times, and the other shapes with GROUP BY a range, search on both sides. See `coordinator/fill.ts`.
+  if (timeWindows === undefined ? select.isSingleTime : timeWindows.kind === "range" && select.shape !== "sets")
+    return undefined;
   // These would give other values over another range.
   const calls = expressionsOf(select).flatMap(callsIn);
   if (calls.some((call) => isChoice(call.function) || call.function === "integral" || isGroupKey(call)))
     return undefined;
   if (timeWindows === undefined && calls.some((call) => isAggregate(call.function))) return undefined;
-  const { from } = rangeOf(withParameters(select, { range: undefined }), now);
+  const range = rangeBefore(select, now);
   const clock = timeWindows?.kind === "clock" ? timeWindows : undefined;
-  return { select, items, keys, clock, range: { from, to: range.from - 1n } };
+  return isEmptyRange(range) ? undefined : { select, items, keys, clock, range };
+}
+
+/** The bounds of WHERE limit the search only if GROUP BY has a range of its own. */
+function rangeBefore(select: BoundSelect, now: bigint): TimeRange {
+  const { timeWindows, parameters } = select;
+  const { range = ALL_TIMES, windowEnds } = parameters;
+  if (isEmptyRange(range)) return NO_TIMES;
+  if (timeWindows?.kind === "range" && windowEnds !== undefined) {
+    const to = timeWindows.bounds === "(]" ? windowEnds.start : windowEnds.start - 1n;
+    return intersectRanges(rangeOf(select, now), { from: MIN_TIME, to });
+  }
+  return { from: rangeOf(withParameters(select, { range: undefined }), now).from, to: range.from - 1n };
 }
 
 const DAY_MS = 86_400_000n;
