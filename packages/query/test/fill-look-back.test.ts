@@ -51,6 +51,18 @@ it.each([
   expect(await firstColumn(clusterOf(DEVICE), sql)).toEqual(expected);
 });
 
+it.each(["ORDER BY site", "ORDER BY avg(valve) DESC, time", "WITHOUT NULL ANY", "SLIMIT 1"])(
+  "%s does not change the values of GROUP BY TAGS",
+  async (clause) => {
+    const cluster = clusterOf([seriesOf("root.p.site:a", "valve", { 3: 1, 12: 2, 35: 1 })]);
+    const clauses = clause.startsWith("SLIMIT") ? `${clause} FILL(previous)` : `FILL(previous) ${clause}`;
+    for (const windows of ["WHERE time >= 20 AND time < 40 GROUP BY time(10ms)", "GROUP BY ([20, 40), 10ms)"]) {
+      const { rows } = await cluster.rows(`SELECT avg(valve) FROM root.p.* ${windows}, TAGS(site) ${clauses}`);
+      expect(rows.map(({ time, values }) => `${time} ${values}`)).toEqual(["20 a,2", "30 a,1"]);
+    }
+  },
+);
+
 it("IoTDB's clients get no value from before the range", async () => {
   const sql = `SELECT valve, flow ${RANGE} FILL(previous)`;
   expect(await firstColumn(clusterOf(DEVICE), sql, "iotdb-1")).toEqual([null, null, 8]);

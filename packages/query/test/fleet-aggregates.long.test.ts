@@ -110,9 +110,31 @@ it.each([
   `SELECT count(-f0) ${FROM} WHERE f0 > 1000 GROUP BY TAGS(host)`,
   `SELECT count(-f0) ${FROM} WHERE time < 0 AND time > 0 GROUP BY TAGS(host)`,
   `SELECT count(-f0) ${FROM} GROUP BY TAGS(host, hots)`,
+  `SELECT max(f0), count(a * f0) ${FROM} WHERE time > 9 GROUP BY TAGS(host)`,
   `SELECT count(-f0) ${FROM}, root.none.** GROUP BY TAGS(host)`,
 ])("%s has the groups that a query of their own lists, as with replicas of 0.6.0", async (sql) => {
   expect(await resultOf(sql, 32 << 20)).toEqual(await resultOf(sql, 32 << 20, undefined, 6));
+});
+
+it.each([
+  "WHERE time > 3 GROUP BY TAGS(dc)",
+  "WHERE time > 61 GROUP BY TAGS(host)",
+  "GROUP BY ([0, 64), 4ms), TAGS(dc) ORDER BY TIME DESC",
+])("an aggregate of an expression changes no other column: %s", async (clauses) => {
+  const items = ["avg(f0), min(f0), extreme(f0), first_value(f0), last_value(t), max_time(t), sum(a), max(a)"];
+  const valuesOf = async (selected: readonly string[]): Promise<unknown> => {
+    const { rows } = await clusterOf(engines).rows(`SELECT ${selected.join(", ")} ${FROM} ${clauses}`);
+    return rows.map(({ time, values }) => [time, ...values.slice(0, 9)]);
+  };
+  for (const added of ["sum(f0 * length(t) * a)", "sum(difference(f0 * length(t) * a))"])
+    expect(await valuesOf([...items, added]), added).toEqual(await valuesOf(items));
+});
+
+it.each([6, 7])("the order of the operands does not change the groups, in version %i", async (clusterVersion) => {
+  const rowsOf = async (item: string): Promise<unknown> =>
+    (await clusterOf(engines, { clusterVersion }).rows(`SELECT ${item} ${FROM} WHERE time > 9 GROUP BY TAGS(host)`))
+      .rows;
+  expect(await rowsOf("avg(a * f0)")).toEqual(await rowsOf("avg(f0 * a)"));
 });
 
 it("an empty tag value has a group of its own, for which replicas of 0.6.0 need the columns", async () => {
@@ -194,6 +216,19 @@ it.each([BY_HOST, BY_LEVEL])("%s releases its fragments if only some groups have
   expect(cluster.memory.usedBytes).toBe(0);
 });
 
+it.each([
+  BY_HOST,
+  `SELECT count(*) ${FROM} GROUP BY TAGS(host, rack)`,
+  `SELECT avg(f0), avg(a * f0) ${FROM} GROUP BY TAGS(host)`,
+])("%s has no group or column of hidden series", async (sql) => {
+  const visible = "root.g.cpu.dc:1.host:h4";
+  const own = await clusterOf(engines).rows(sql.replace(FROM, `FROM ${visible}`));
+  for (const clusterVersion of [6, 7]) {
+    const { names, rows } = await clusterOf(engines, { visible: [visible], clusterVersion }).rows(sql);
+    expect([names, rows]).toEqual([own.names, own.rows]);
+  }
+});
+
 it("an aggregate of an expression is not added to the group without the tag if its tag is empty", async () => {
   const result = resultOf(`SELECT sum(f0), sum(f0 * 2) ${FROM} GROUP BY TAGS(rack)`, 64 << 20);
   await expect(result).rejects.toThrow("the tag rack is empty");
@@ -219,7 +254,9 @@ it.each([
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;
 
-it.each([IN_PASSES, `SELECT count(*) ${FROM} GROUP BY TAGS(host)`, BY_LEVEL])(
+const OF_EXPRESSION = `SELECT max(f0), count(a * f0) ${FROM} WHERE time > 5 GROUP BY TAGS(host)`;
+
+it.each([IN_PASSES, `SELECT count(*) ${FROM} GROUP BY TAGS(host)`, OF_EXPRESSION, BY_LEVEL])(
   "%s continues on another replica",
   async (sql) => {
     const { rows } = await clusterOf(engines).rows(sql);

@@ -115,20 +115,21 @@ describe.each([4, 300])("with %i hosts", (hosts) => {
     { items: "count_if(v > 1), sum(-v) / count(-w)", windows: RANGE },
     { items: "max(difference(v))", rest: "ORDER BY max(difference(v)) LIMIT 2" },
     { items: "avg(v) * 2 + max(w)" },
+    { items: "avg(v * w)" },
+    { windows: RANGE, rest: "FILL(previous)" },
+    { items: "avg(v), avg(v * 2)" },
+    { items: "max(w), count(v), sum(v * w)", windows: RANGE },
+    { items: "count_if(v > 1) / count(v)" },
     { rest: "HAVING avg(v) > 1 ORDER BY avg(v) DESC LIMIT 2" },
   ])("GROUP BY TAGS sends no more requests than ALIGN BY TAGS: %j", async (form) => {
     expect(await extraRequests(form)).toBeLessThanOrEqual(0);
   });
 
   it.each([
-    // A second query lists the groups that have `v`.
-    [{ items: "avg(v * w)" }, 4],
-    // Aggregates of series and of expressions are separate queries.
-    [{ items: "avg(v), avg(v * 2)" }, 4],
+    // The replicas aggregate `w` in a query of its own, whereas ALIGN BY TAGS fetches all its points.
+    [{ items: "avg(w), avg(v * 2)" }, 8],
     // The response shows mixed types, for which the columns are read instead.
     [{ from: "root.site.disk.**", items: "max(mixed)" }, 3],
-    // FILL looks for values before the range, which that of ALIGN BY TAGS does not.
-    [{ windows: RANGE, rest: "FILL(previous)" }, 3],
   ])("%j sends at most %i more", async (form, maxRequests) => {
     expect(await extraRequests(form)).toBeLessThanOrEqual(maxRequests);
   });

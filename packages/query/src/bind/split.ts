@@ -34,6 +34,7 @@ import {
 } from "../bound-select.ts";
 import { followsFirstSeries, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
+import { needsAllPoints } from "../functions/aggregates.ts";
 import { isSameName } from "../operators/result-columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { isCount } from "../plan/clauses.ts";
@@ -138,6 +139,8 @@ class Splitter {
   /** The keys of value groups by their names. They are the first items of every part. */
   readonly #keys: ReadonlyMap<string, Expression>;
   readonly #filtersHeldRows: boolean;
+  /** The measurements whose points GROUP BY TAGS reads by tag set in any case. */
+  readonly #readBySets: ReadonlySet<string>;
 
   constructor(written: BoundSelect, options: QueryOptions) {
     if (expressionsOf(written).some(hasShift)) checkShifts(written);
@@ -155,6 +158,9 @@ class Splitter {
     for (const [item, name] of [...this.#keys.keys()].entries()) this.#operands.set(name, { input: undefined, item });
     this.#filtersHeldRows = pivotsSeries(select) && filtersHeldRowsHere(select, options);
     const aggregates = aggregatesOf(select).filter((call) => !isGroupKey(call));
+    const sharesSets = pivotsSeries(select) && !usesHeldValues(select) && !expressionsOf(select).some(hasShift);
+    const bySets = sharesSets ? aggregates.filter((call) => needsTagSets(call) && !addsDevices(call, select)) : [];
+    this.#readBySets = new Set(bySets.flatMap(measurementsIn));
     // The unshifted query determines the windows, even if none of its values is selected.
     // Without a lower bound, they begin at the first point of any of the series.
     const isOpen = select.timeWindows?.kind === "clock" && rangeOf(select, options.now).from === MIN_TIME;
@@ -191,8 +197,9 @@ class Splitter {
     // With ALIGN BY DEVICE, one query may have only the measurements that the devices lack.
     const keepsMissing = select.keepsMissing || (select.shape === "devices" && this.#parts.length > 1);
     const plain = { ...withoutRowClauses(select), keepsMissing };
+    const fillsPart = this.#fillsPart;
     const parts = this.#parts.map(({ items, shift, grouping }): SplitPart => {
-      const part = { ...plain, items };
+      const part = { ...plain, items, fill: fillsPart ? select.fill : [] };
       const grouped = isByTags && grouping !== undefined ? asTagSets(withoutEmptyRows(part, shift)) : part;
       const divided = grouping === "devices" ? withDeviceKey(grouped) : grouped;
       return {
@@ -204,12 +211,27 @@ class Splitter {
     const readsTagSets = isByTags && this.#parts.some(({ grouping }) => grouping !== undefined);
     return {
       parts: readsTagSets ? [...parts, { select: allTagGroups(plain, now) }] : parts,
-      outer: this.#outer,
+      outer: fillsPart ? { ...this.#outer, fill: [] } : this.#outer,
       operands: this.#operands,
       valueKeys: [...this.#keys.keys()],
       isSparse: select.shape === "sets" || this.#keys.size > 0 || readsTagSets,
       followsGroups: followsGroups(select),
     };
+  }
+
+  /**
+   * True if GROUP BY TAGS is split only for clauses that follow FILL. Its one part is then filled, because only that can
+   * look outside the range.
+   */
+  get #fillsPart(): boolean {
+    const select = this.#select;
+    const { items, having, orderBy = [], withoutNull, timeWindows, fill } = select;
+    if (!pivotsSeries(select) || timeWindows === undefined || having !== undefined || this.#keys.size > 0) return false;
+    if (fill.every(({ method }) => method === "value") || usesHeldValues(select)) return false;
+    const isComputed = ({ expression }: Pick<SelectItem, "expression">): boolean =>
+      expression.kind === "call" && !isAggregate(expression.function);
+    if ([...items, ...orderBy, ...(withoutNull?.columns ?? [])].some(isComputed)) return false;
+    return this.#parts.every(({ grouping, shift }) => grouping === undefined && shift === undefined);
   }
 
   #replaceOperands(expression: Expression): Expression {
@@ -234,9 +256,14 @@ class Splitter {
     if (operand.kind !== "call") return undefined;
     if (addsDevices(operand, this.#select)) return "devices";
     if (this.#filtersHeldRows) return operand.function === "integral" ? "devices" : "tag sets";
-    return pivotsSeries(this.#select) && isAggregate(operand.function) && needsTagSets(operand)
-      ? "tag sets"
-      : undefined;
+    if (!pivotsSeries(this.#select) || !isAggregate(operand.function)) return undefined;
+    return needsTagSets(operand) || this.#sharesTagSets(operand) ? "tag sets" : undefined;
+  }
+
+  /** True if an aggregate of a series needs no query of its own, because that by tag set has its points. */
+  #sharesTagSets(call: Call): boolean {
+    if (!isAggregate(call.function) || needsAllPoints(call.function) || call.typed === "__endTime") return false;
+    return seriesIn(call).every(({ text }) => this.#readBySets.has(text));
   }
 
   /** Returns the position of the part for a call of `time_shift`, or for unshifted operands. */
@@ -247,6 +274,11 @@ class Splitter {
     const items = Array.from(this.#keys.values(), (expression) => ({ expression, alias: undefined }));
     return this.#parts.push({ shift: call && new TimeShift(call, this.#options), grouping, items }) - 1;
   }
+}
+
+/** Omits wildcards, whose columns are in another order in tag sets. */
+function measurementsIn(call: Call): readonly string[] {
+  return seriesIn(call).flatMap(({ text }) => (hasWildcard(text) ? [] : text));
 }
 
 function asTagSets(select: BoundSelect): BoundSelect {
@@ -281,7 +313,7 @@ function allTagGroups(select: BoundSelect, now: bigint): BoundSelect {
   const paths = new Map(
     aggregatesOf(select)
       .flatMap((call) =>
-        usesHeldValues(select) && !followsFirstSeries(call) ? seriesIn(call) : seriesIn(call).slice(0, 1),
+        usesHeldValues(select) && followsFirstSeries(call) ? seriesIn(call).slice(0, 1) : seriesIn(call),
       )
       .map((path) => [path.text, path]),
   );
