@@ -101,3 +101,14 @@ it.each(seeds(amount(2, 40)))("sets of one device fill GROUP BY a range as devic
     expect(rows.map(rounded), sql).toEqual(expected.map(rounded));
   }
 });
+
+it("a wildcard that matches nothing does not fail the search by level", async () => {
+  const points = [1n, 5n].map((time) => ({ time, value: 1 }));
+  const cluster = TestCluster.naive(
+    [{ device: "root.f.d", measurement: "v", type: DataType.DOUBLE, points }],
+    ["root.f"],
+  );
+  const where = "WHERE time >= 4 AND time < 8 AND v > 9";
+  const sql = `SELECT max(v * v), avg(no*ne) FROM root.f.* ${where} GROUP BY time(4ms), LEVEL = 2 FILL(previous)`;
+  expect((await cluster.rows(sql)).rows).toEqual([{ time: 4n, values: [null] }]);
+});

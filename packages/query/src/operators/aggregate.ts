@@ -1,5 +1,5 @@
-import { RingtideError, splitPath } from "@ringtide/common";
-import { entryOf, type RowWindows, resultTypeOf } from "@ringtide/sql";
+import { RingtideError } from "@ringtide/common";
+import { entryOf, nodesOfTarget, type RowWindows, resultTypeOf } from "@ringtide/sql";
 import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
@@ -438,7 +438,8 @@ export function aggregateLevels(
 }
 
 function levelOfPath(path: string, levels: readonly number[]): string {
-  const nodes = splitPath(path);
+  // The column of a missing series has its pattern as the path.
+  const nodes = [...nodesOfTarget(path)];
   const measurement = nodes.pop() ?? "";
   return levelKey(nodes.join("."), measurement, levels);
 }
