@@ -12,6 +12,7 @@ import {
   hasValueGroups,
   isAggregate,
   isChoice,
+  isPlainTagQuery,
   locfColumnOf,
   parse,
   type SelectStatement,
@@ -48,6 +49,18 @@ const CORRECTIONS: Readonly<Record<string, Correction>> = {
   },
   "the devices of a tag set have their own consecutive rows": { changes: usesConsecutiveRowsOfSets },
   "FILL(previous) starts before the range": { changes: fillsFromBeforeRange },
+  "ORDER BY, SLIMIT and WITHOUT NULL do not change the FILL of GROUP BY TAGS": {
+    changes: (select) =>
+      select.groupByTags !== undefined &&
+      select.having === undefined &&
+      !isPlainTagQuery(select) &&
+      select.fill.some(({ method }) => method !== "value"),
+  },
+  "GROUP BY TAGS has the groups of all operands": {
+    changes: (select) =>
+      select.groupByTags !== undefined &&
+      callsOf(select).some((call) => isAggregate(call.function) && new Set(namesIn(call)).size > 1),
+  },
 };
 
 /** Returns the first correction that may change the result of a query, or that may refuse it. */
@@ -157,9 +170,10 @@ function usesConsecutiveRowsOfSets(select: SelectStatement): boolean {
 function fillsFromBeforeRange(select: SelectStatement): boolean {
   const { fill, where, groupBy, groupByRows, groupByClock, subquery } = select;
   if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return false;
-  if (groupBy !== undefined || groupByRows !== undefined || subquery !== undefined) return false;
+  if (groupByRows !== undefined || subquery !== undefined) return false;
   const calls = callsOf(select);
   if (calls.some((call) => isChoice(call.function) || call.function === "integral")) return false;
+  if (groupBy !== undefined) return select.alignByTags !== undefined;
   const hasRows =
     groupByClock !== undefined || (!calls.some((call) => isAggregate(call.function)) && !singleTime(where));
   return hasRows && timeTestsOf(select).some((test) => [">", ">=", "=", "between"].includes(test.function));

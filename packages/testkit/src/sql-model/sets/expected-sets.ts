@@ -21,7 +21,10 @@ export interface SetRules {
   readonly mixesSets?: boolean;
 }
 
-type Options = Pick<Place, "zone" | "nearly"> & SetRules;
+interface Options extends Pick<Place, "zone" | "nearly">, SetRules {
+  /** Selects the windows before the range of GROUP BY. */
+  readonly isBefore?: boolean;
+}
 
 interface Column {
   readonly expression: Expression;
@@ -56,9 +59,8 @@ export function expectedSets(
   const statement = { ...parsed, where, ...(tagCondition && { tagCondition }), alignByTags: { keys } };
   const written = [...items, ...(having ? [having] : [])];
   const { query, sets } = computeSets(statement, question, series, options);
-  const before =
-    written.some(joinsWindows) || options.mixesSets === true ? undefined : beforeRange(statement, question);
-  const earlierSets = before === undefined ? [] : computeSets(before, question, series, options).sets;
+  const looksBack = !written.some(joinsWindows) && options.mixesSets !== true;
+  const earlierSets = looksBack ? setsBefore(statement, question, series, options) : [];
   const filledSets = sets.filter(({ sequences }) => sequences.some(({ length }) => length > 0));
   const sample = filledSets[0]?.sequences.flat()[0];
   const types = query.columns.map((_, at) => answerType(sample?.cells[at]?.type ?? "TEXT"));
@@ -88,13 +90,21 @@ export function expectedSets(
   };
 }
 
+/** Returns the sets with the rows from before the range, from which FILL(previous) starts. */
+function setsBefore(statement: SelectStatement, question: Question, series: readonly Series[], options: Options) {
+  if (statement.groupBy !== undefined && question.clauses.fill.some(({ method }) => method.startsWith("previous")))
+    return computeSets(statement, question, series, { ...options, isBefore: true }).sets;
+  const before = beforeRange(statement, question);
+  return before === undefined ? [] : computeSets(before, question, series, options).sets;
+}
+
 /** Returns all sets, each with the sequences of rows that FILL treats separately: its windows, or each device's rows. */
 function computeSets(statement: SelectStatement, question: Question, series: readonly Series[], options: Options) {
   const { items, having, clauses, isAggregated } = question;
   const read = readSets(statement, [...items, ...(having ? [having] : [])].map(withTagColumns), series);
   if ([...read.types.values()].includes(undefined)) throw new Unspecified("which series of mixed types are skipped");
   const selected = () => readSets(statement, items.map(withTagColumns), series).sets();
-  const windows = windowsOfQuery(statement, options.zone, selected, series);
+  const windows = windowsOfQuery(statement, options, selected, series);
   const query = { ...resolved(question, read), statement, windows, clauses, ...options };
   const sets = read.sets().map(({ values, rows, devices }) => {
     const sequences = options.mixesSets === true ? [rows] : devices;
@@ -240,20 +250,26 @@ const ALL_TIME: Window = { label: 0n, start: -(2n ** 63n), stop: 2n ** 63n };
 /** All sets have the same windows. Without a lower bound, GROUP BY time() starts at the first point of any set. */
 function windowsOfQuery(
   statement: SelectStatement,
-  zone: string,
+  { zone, isBefore }: Options,
   selected: () => readonly TagSet[],
   series: readonly Series[],
 ): readonly Window[] {
   const { groupBy, groupByClock } = statement;
+  if (groupBy !== undefined && isBefore === true) {
+    const times = selected().flatMap(({ rows }) => rows[0]?.time ?? []);
+    const oldest = times.sort((a, b) => (a < b ? -1 : 1))[0] ?? ALL_TIME.stop;
+    return windowsOf(groupBy, zone, [oldest, ALL_TIME.start]).before.toReversed();
+  }
   if (groupBy !== undefined) return windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside;
   if (groupByClock === undefined) return [ALL_TIME];
   const firsts = selected().flatMap(({ rows }) => rows[0]?.time ?? []);
   return clockWindows(statement, zone, firsts.sort((a, b) => (a < b ? -1 : 1))[0], endOf(statement, series));
 }
 
-function hasPointInRange(rows: readonly Row[], { statement: { groupBy }, windows }: Resolved): boolean {
+function hasPointInRange(rows: readonly Row[], { statement: { groupBy }, windows, isBefore }: Resolved): boolean {
   const hasPoint = ({ start, stop }: Omit<Window, "label">) => rows.some(({ time }) => time >= start && time < stop);
   if (windows.some(hasPoint)) return true;
+  if (isBefore === true) return false;
   const end = groupBy?.end.kind === "ticks" ? groupBy.end.value + BigInt(groupBy.bounds === "(]") : ALL_TIME.start;
   if (hasPoint({ start: windows[0]?.start ?? end, stop: end })) throw new Unspecified("all points are between windows");
   return false;
