@@ -5,7 +5,6 @@ import type {
   Call,
   Expression,
   FillItem,
-  GroupByClock,
   Holding,
   RowPick,
   RowWindows,
@@ -444,7 +443,6 @@ export interface LookBack {
   readonly items: readonly Expression[];
   /** The keys of the partitions, if these are tag sets. */
   readonly keys: readonly string[];
-  readonly clock: GroupByClock | undefined;
   /** The earlier times that the rest of WHERE allows. */
   readonly range: TimeRange;
 }

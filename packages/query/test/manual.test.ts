@@ -12,7 +12,8 @@ function cluster(): TestCluster {
     ...{ device, measurement, type },
     points: Array.from({ length: 20 }, (_, row) => ({ time: BigInt(row * 3_600_000), value: valueAt(row) })),
   });
-  const numbers = ofType(DataType.DOUBLE, (row) => ((row >> 1) * 7) % 5);
+  // The high value is a defect for `meter_defect`.
+  const numbers = ofType(DataType.DOUBLE, (row) => (row === 11 ? 500 : ((row >> 1) * 7) % 5));
   const texts = ofType(DataType.TEXT, (row) => ["pump 7", "pump 12", "valve"][row % 3] ?? "");
   const conditions = ofType(DataType.BOOLEAN, (row) => row % 4 > 1);
   const devices = ["root.sg.d1", "root.sg.d2"];

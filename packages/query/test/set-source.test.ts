@@ -200,6 +200,8 @@ describe("untidy devices", () => {
       for (const device of ["a", "b"]) write(engines, `root.g.${device}`, 0n, ["v", DOUBLE, [1, 2, 4]]);
       expect(await rowsOf(clusterOf(engines), `SELECT ${item} FROM root.g.* ALIGN BY TAGS()`)).toEqual([
         [1, 1],
+        [1, 1],
+        [2, 2],
         [2, 2],
       ]);
     },

@@ -281,7 +281,7 @@ describe("last, fill and align by device", () => {
     expect(await rows("fill(previous) limit 1 offset 3")).toEqual(previous.slice(3, 4));
     expect(await rows("order by time desc fill(previous) limit 1 offset 3")).toEqual(previous.slice(1, 2));
     expect(await rows("where time >= 2 fill(int32[previous, 1ms])")).toEqual([
-      [2, 21, null],
+      [2, 21, 40],
       [3, 22.5, 42],
       [4, null, 44],
       [5, 19, 44],

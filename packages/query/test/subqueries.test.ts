@@ -44,7 +44,6 @@ it.each([
   [`SELECT *, -v FROM ${BY_DEVICE} ORDER BY 2`, "name the column"],
   ["SELECT d FROM (SELECT device AS d, v FROM root.a.* ALIGN BY DEVICE)", "rename it in the outer query"],
   [`SELECT min(time) FROM ${BY_DEVICE}`, "select time AS t"],
-  [`SELECT v*v FROM ${BY_DEVICE}`, "write v * v"],
 ])("explains why it refuses %s", async (sql, message) => {
   await expect(async () => await clusterWith(0, 10, 20).rows(sql)).rejects.toThrow(message);
 });

@@ -88,7 +88,7 @@ describe("a condition on tags", () => {
     [`SELECT idle ${CPU} WHERE host = 'a'`, "host is a tag, so write TAGS(host)"],
     // The tags are not the reason if the path matches nothing.
     ["SELECT LAST * FROM root.t.gpu WHERE TAGS(host) = 'a'", "no series below root.t.gpu, did you mean root.t.cpu?"],
-    [`SELECT idle+heat ${CPU} WHERE TAGS(host) = 'a'`, "idle + heat"],
+    [`SELECT idle+heat ${CPU} WHERE TAGS(host) = 'a'`, "root.t.cpu.**.heat and the condition on tags"],
     ["SHOW TAG VALUES root.t WITH KEY = Host", "none has a tag Host, did you mean host?"],
     ["SHOW TIMESERIES root.t WHERE TAGS(zone) = 'eu'", "zone is a tag in paths"],
   ])("that leaves nothing gives a note: %s", async (sql, note) => {

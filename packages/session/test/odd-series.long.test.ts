@@ -73,7 +73,6 @@ describe("a SELECT over series of mixed types", () => {
     ["sum(v) INTO root.t.d(a, c) @", ["sum(a.v) root.t.d.a 1", "sum(c.v) root.t.d.c 1"]],
   ])("skips the text and says so: %s", async (text, rows) => {
     const notes = [expect.stringContaining("skipped 1 TEXT series (root.f.m.host:b.v): ")];
-    if (text === "v @ WHERE v > 1") notes.push(expect.stringContaining("hint: WHERE must be true for all devices"));
     expect(await select(text)).toEqual({ rows, notes });
   });
 

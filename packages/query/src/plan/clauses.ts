@@ -178,8 +178,7 @@ export function lookBackOf(
     return undefined;
   if (timeWindows === undefined && calls.some((call) => isAggregate(call.function))) return undefined;
   const range = rangeBefore(select, now);
-  const clock = timeWindows?.kind === "clock" ? timeWindows : undefined;
-  return isEmptyRange(range) ? undefined : { select, items, keys, clock, range };
+  return isEmptyRange(range) ? undefined : { select, items, keys, range };
 }
 
 /** The bounds of WHERE limit the search only if GROUP BY has a range of its own. */

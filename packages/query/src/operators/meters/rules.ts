@@ -126,8 +126,10 @@ export class MeterRules {
     }
     // The newest reading is more likely the start of a dip than the end of an error.
     if (to === this.#last && this.#levels.counts[to] === 1) return Number.NaN;
-    const isDrop = isFarApart(after, before) && (before > IMPLAUSIBLE * after || isReplacement(after, before, most));
-    return isDrop ? Number.NaN : after - before;
+    if (!isFarApart(after, before)) return after - before;
+    // A large negative amount is worse than an error that does not cancel, so this accepts fewer steps than `isJump`.
+    const isLarge = before > IMPLAUSIBLE * after || before - after > EXCESSIVE * most;
+    return isLarge || isReplacement(after, before, most) ? Number.NaN : after - before;
   }
 
   /** True unless a rule before `rule` has marked the level. */
