@@ -25,15 +25,19 @@ const WINDOWS = "GROUP BY ([0, 1200), 10ms)";
 
 /** The statements that exercise each step. SQL has no syntax for `pick` and `rowTime`. */
 const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, readonly string[]>> = {
-  filter: ["SELECT a FROM root.g.* WHERE a > b"],
-  windows: [`SELECT sum(a) FROM root.g.* WHERE a > b ${WINDOWS}`],
+  filter: ["SELECT a FROM root.g.* WHERE root.g.*.a > root.g.*.b"],
+  windows: [`SELECT sum(a) FROM root.g.* WHERE root.g.*.a > root.g.*.b ${WINDOWS}`],
   level: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, LEVEL = 1`],
   tags: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, TAGS(unit)`],
   notes: ["SELECT a, c* FROM root.g.*"],
   setNotes: ["SELECT a FROM root.g.* ORDER BY a ALIGN BY TAGS(unit)"],
   columns: ["SELECT a FROM root.g.*"],
   measurements: ["SELECT a FROM root.g.* ALIGN BY DEVICE"],
-  compute: ["SELECT a * 2 + b FROM root.g.d1", "SELECT difference(a), top_k(b, 'k'='5') FROM root.g.d1"],
+  compute: [
+    "SELECT a * 2 + b FROM root.g.d1",
+    "SELECT a * b FROM root.g.* WHERE a > b",
+    "SELECT difference(a), top_k(b, 'k'='5') FROM root.g.d1",
+  ],
   reverse: ["SELECT top_k(a, 'k'='50') FROM root.g.d1 ORDER BY TIME DESC"],
   aggregate: [
     `SELECT avg(a + b) FROM root.g.* ${WINDOWS}`,

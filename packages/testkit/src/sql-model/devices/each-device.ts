@@ -118,8 +118,8 @@ function isHeld(name: string): boolean {
 
 /** A held value also shows in the rows of other devices. `everyTime` has its value at each time. */
 function addHeldValues(cells: Cells, everyTime: Cells, actual: Answer): void {
+  // A function of null need not show there, because nothing may hold.
   for (const { time, values } of actual.rows)
-    // A function of null need not show there, because nothing may hold.
     for (const [name, value] of everyTime.get(time) ?? [])
       if (isHeld(name) && !(/coalesce|NULL|CASE/.test(name) && values[actual.names.indexOf(name)] === null))
         cells.set(time, new Map([[name, value], ...(cells.get(time) ?? [])]));
