@@ -95,6 +95,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["SELECT s1 FROM root.sg WHERE d1.s1 > 5 ALIGN BY DEVICE", "SQL_SEMANTIC", "1:30", "not 'd1.s1'"],
   ["SELECT LAST avg(s1) FROM root.sg", "SQL_SEMANTIC", "1:17", "SELECT LAST takes series"],
   ["SELECT LAST s1 FROM root.sg WHERE s1 > 5", "SQL_SEMANTIC", "1:35", "can only filter by time"],
+  ["SELECT LAST s1 FROM root.sg WHERE locf(time + 0) > 5", "SQL_SEMANTIC", "1:35", "cannot have locf in WHERE"],
   ["SELECT LAST s1 FROM root.sg SLIMIT 5", "SQL_SEMANTIC", "1:29", "SELECT LAST cannot have SLIMIT"],
   ["SELECT LAST s1 + 1 FROM root.sg", "SQL_SEMANTIC", "1:13", "not expressions"],
   [`${S}SLIMIT 0`, "SQL_SEMANTIC", "1:31", "SLIMIT takes a whole number from 1"],

@@ -13,8 +13,9 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "../ast/ast.ts";
-import { isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
+import { callsIn, isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
+import { entryOf } from "../catalogue/functions.ts";
 import { isSingleNode } from "../grammar/operand.ts";
 import { Fault, quote, refuse } from "../grammar/tokens.ts";
 import type { Syntax } from "../syntax.ts";
@@ -254,6 +255,8 @@ function checkLast({ items: all, where, clauses }: SelectParts): void {
   if (clause !== undefined) refuse(clause.place, `SELECT LAST cannot have ${CLAUSE_NAMES[clause.kind]}`);
   const [series] = seriesIn(where);
   if (series !== undefined) refuse(series.place, "SELECT LAST can only filter by time and tags");
+  const held = where && callsIn(where).find((call) => entryOf(call.function).kind === "held");
+  if (held?.place !== undefined) refuse(held.place, `SELECT LAST cannot have ${held.typed} in WHERE`);
 }
 
 function checkGrouping({ items, clauses }: SelectParts): void {
