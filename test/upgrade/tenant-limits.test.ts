@@ -22,10 +22,22 @@ it("a full node of either version stops all tenants until the upgrade completes,
   await Promise.all(nodes.map((node) => node.startAs("released")));
   const session = await connect({ addresses: [second.rpc] });
   onTestFinished(() => session.close());
-  const create = (device: string) => refusal(session.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1)`));
+  const create = (device: string, measurement = "s") =>
+    refusal(session.execute(`INSERT INTO ${device}(time, ${measurement}) VALUES (1, 1)`));
   for (const device of DEVICES) expect(await create(`root.big.${device}`)).toBe("no error");
+  let bigSeries = DEVICES.length;
+  /** Leaders learn from heartbeats that a node is full. Until then, the large tenant can still add series. */
+  const leadersKnowLimit = async () => {
+    for (const device of DEVICES)
+      await eventually(`the leader of ${device} knows the limit`, async () => {
+        const outcome = await create(`root.big.${device}`, `s${bigSeries}`);
+        if (outcome === "no error") bigSeries++;
+        return outcome.startsWith("SERIES_LIMIT");
+      });
+  };
   /** The devices are in all groups, so leaders of both versions answer. */
   const expectAllRejected = async () => {
+    await leadersKnowLimit();
     for (const device of DEVICES) expect(await create(`root.small.${device}`)).toMatch(/^SERIES_LIMIT/);
   };
 
@@ -37,6 +49,7 @@ it("a full node of either version stops all tenants until the upgrade completes,
 
   await restart(second, "today");
   await restart(last, "today", LIMIT);
+  await leadersKnowLimit();
   await eventually("the small tenant creates a series", async () => (await create("root.small.d0")) === "no error");
-  expect(await create("root.big.new")).toContain("root.big holds 30 series");
+  expect(await create("root.big.new")).toContain(`root.big holds ${bigSeries} series`);
 });
