@@ -97,12 +97,6 @@ it.each([
   ["a partition without points", "count(v * 2) FROM root.g.* WHERE time = 0", [1n, 0n], [1n]],
   ["LIMIT", "v FROM root.g.* LIMIT 1", [1], [1, 5]],
   ["SLIMIT", "v FROM root.g.* SLIMIT 1", [1, 3, 5, 6], [1, 3]],
-  [
-    "FILL at the start of the range",
-    "avg(v) FROM root.g.* GROUP BY ([1, 3), 1ms) FILL(previous)",
-    [1, 3, 5, 6],
-    [null, 3, 5, 6],
-  ],
   ["the time of an aggregate without windows", "count(v) + time FROM root.g.*", [null, null], [2, 2]],
   ["that time in a function of several rows", "cumulative_sum(count(v) + time) FROM root.g.*", [null, null], [2, 2]],
 ])("devices and tag sets differ in %s", async (_, select, ofDevices, ofSets) => {
@@ -111,6 +105,14 @@ it.each([
     (await cluster.rows(`SELECT ${select} ALIGN BY ${key}`)).rows.map(({ values }) => values[1]);
   expect(await valuesBy("DEVICE")).toEqual(ofDevices);
   expect(await valuesBy("TAGS(host)")).toEqual(ofSets);
+});
+
+it.each(["DEVICE", "TAGS(host)"])("FILL starts with the value from before the range, by %s", async (key) => {
+  const cluster = TestCluster.naive([seriesOf(1, [1, null, 3]), seriesOf(2, [null, 5, 6])], ["root.g"]);
+  const { rows } = await cluster.rows(
+    `SELECT avg(v) FROM root.g.* GROUP BY ([1, 3), 1ms) FILL(previous) ALIGN BY ${key}`,
+  );
+  expect(rows.map(({ values }) => values[1])).toEqual([1, 3, 5, 6]);
 });
 
 it.each(["DEVICE", "TAGS(host)"])(

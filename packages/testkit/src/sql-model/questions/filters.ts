@@ -1,5 +1,5 @@
 import { aggregate, type Keep, raw } from "../evaluate.ts";
-import type { Model } from "../model.ts";
+import { Model } from "../model.ts";
 import { below, D1, D2, type Pairs, paths, X } from "./common.ts";
 
 export function filters(model: Model): Pairs {
@@ -55,6 +55,14 @@ export function filters(model: Model): Pairs {
   ];
   const wide = [...paths(D1, "temp"), ...paths(D2, "temp")];
   const both: Keep = (time) => temp(time) > 10 && at(D2, "temp", time) > 10;
+  const counts = wide.map((path) => ["count", [path]] as const);
+  // A relative name filters each device by its own series.
+  const eachAbove10 = new Model();
+  for (const path of wide) {
+    const series = model.get(path);
+    const points = new Map([...series.points].filter(([, value]) => Number(value) > 10));
+    eachAbove10.series.set(path, { ...series, points });
+  }
   return [
     ...one.flatMap(
       ([where, keep]): Pairs => [
@@ -73,16 +81,10 @@ export function filters(model: Model): Pairs {
         ],
       ],
     ),
-    [`SELECT temp FROM ${D1}, ${D2} WHERE temp > 10`, raw(model, wide, both)],
-    ["SELECT temp FROM root.sg.* WHERE temp > 10", raw(model, wide, both)],
-    [
-      "SELECT count(temp) FROM root.sg.* WHERE temp > 10",
-      aggregate(
-        model,
-        wide.map((path) => ["count", [path]] as const),
-        both,
-      ),
-    ],
+    [`SELECT temp FROM ${D1}, ${D2} WHERE temp > 10`, raw(eachAbove10, wide)],
+    ["SELECT temp FROM root.sg.* WHERE temp > 10", raw(eachAbove10, wide)],
+    ["SELECT count(temp) FROM root.sg.* WHERE temp > 10", aggregate(eachAbove10, counts)],
+    ["SELECT count(temp) FROM root.sg.* WHERE root.sg.*.temp > 10", aggregate(model, counts, both)],
     [
       "SELECT temp FROM root.sg.* WHERE root.sg.*.temp > 10 ORDER BY TIME DESC LIMIT 1",
       raw(model, wide, both, { descending: true, limit: 1 }),
