@@ -64,6 +64,8 @@ export interface SeriesInput {
   readonly skipped?: ReadonlySet<string> | undefined;
   /** Paths without wildcards that select all series below them. See `DialectRules.selectsBelow`. */
   readonly parentPaths?: ReadonlySet<string> | undefined;
+  /** The binder's guess that no device lies below those of FROM. A plan that relies on it may throw `NestedDevices`. */
+  readonly assumesFlat?: true | undefined;
   /** The name of a virtual BOOLEAN series that has a point wherever any series of its device has one. */
   readonly rowMarker?: string | undefined;
 }

@@ -102,6 +102,8 @@ export interface Source {
   readonly onlyLastBefore?: bigint;
   /** The paths of FROM, if the columns of relative names need their `Match`. */
   readonly matchedPaths?: readonly string[] | undefined;
+  /** True if the filter is only right if no selected device lies below those of FROM. */
+  readonly assumesFlat?: boolean | undefined;
   /** Takes the place of `predicate` if the coordinator tests each match. */
   readonly matchFilter?: MatchFilter | undefined;
   /** The patterns of each name that replicas test in each device, without reporting whether any has it. */

@@ -11,6 +11,7 @@ import { Catalog } from "../coordinator/catalog.ts";
 import type { RunPlan } from "../coordinator/fill.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { TooManyWindows } from "../plan/clock.ts";
+import { assumingFlat, NestedDevices } from "../plan/devices.ts";
 import { isExact } from "../series.ts";
 import { withoutBuiltInItems } from "./built-in-columns.ts";
 import { bindClauses } from "./clauses.ts";
@@ -40,6 +41,8 @@ export class Binder {
   #statement: SelectStatement;
   #types: TypeChoice;
   #facts: Facts = {};
+  /** Whether the last attempt had `assumesFlat`, and whether that has failed. */
+  #flat: "unused" | "assumed" | "failed" = "unused";
 
   constructor(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions, isExplained: boolean) {
     this.#cluster = cluster;
@@ -75,7 +78,9 @@ export class Binder {
     const { input } = select;
     const known =
       parentPaths !== undefined && input.of === "series" ? { ...select, input: { ...input, parentPaths } } : select;
-    return await completeStatement(known, { run, runPlan, endsAtLastPoint });
+    const flat = this.#flat === "failed" ? undefined : assumingFlat(known, this.#rules);
+    if (flat !== undefined) this.#flat = "assumed";
+    return await completeStatement(flat ?? known, { run, runPlan, endsAtLastPoint });
   }
 
   /** Binds another statement over the same series. */
@@ -88,6 +93,11 @@ export class Binder {
   async learnFrom(error: unknown): Promise<void> {
     const facts = this.#facts;
     const { select } = this.#types;
+    // A type error may come from a series of a nested device, which the condition does not name.
+    if (this.#flat === "assumed" && (error instanceof NestedDevices || isTypeError(error))) {
+      this.#flat = "failed";
+      return;
+    }
     if (error instanceof TooManyWindows && facts.endsAtLastPoint !== true && mayEndEarly(select, this.#options)) {
       this.#facts = { ...facts, endsAtLastPoint: true };
       return;

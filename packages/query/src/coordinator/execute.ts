@@ -35,6 +35,7 @@ import { sortRows } from "../operators/sort.ts";
 import { regroupRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
+import { checkFlat } from "../plan/devices.ts";
 import { coveredRange } from "../plan/held.ts";
 import { maxSeriesPerGroup } from "../plan/streaming.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
@@ -150,6 +151,7 @@ export async function runPlan(
   const { found, ...merged } = await (merge.by === "results"
     ? runInputs(query, merge, observer, watched)
     : (input ?? streamed ?? readGroups(query, plan, replies)));
+  if (source.assumesFlat === true) checkFlat(source, found);
   const inOrder: StepContext["inOrder"] = source.rules.order ?? ((series) => series);
   const readsSubquery = merge.by === "results";
   const run: PlanRun = {

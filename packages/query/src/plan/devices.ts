@@ -1,12 +1,12 @@
 /* Decides how a query with a column per series or level keeps its devices apart. See `expressions/matches.ts`. */
 
-import { hasWildcard } from "@ringtide/common";
+import { hasWildcard, nodesOf, RingtideError } from "@ringtide/common";
 import { type Call, callsIn, type Expression, expressionsOf, isGroupKey, nodesOfTarget, seriesIn } from "@ringtide/sql";
 import { type DialectRules, OWN_RULES } from "../api.ts";
 import { type BoundSelect, seriesInputOf } from "../bound-select.ts";
 import { spansDevices } from "../expressions/matches.ts";
-import type { OneDeviceRule } from "../model.ts";
-import { isFullPath } from "../series.ts";
+import type { OneDeviceRule, Source } from "../model.ts";
+import { isFullPath, type MatchedSeries } from "../series.ts";
 
 function isOneNode(path: string): boolean {
   return path !== "root" && nodesOfTarget(path).length === 1;
@@ -60,12 +60,42 @@ export function filtersEachMatch(select: BoundSelect, rules: DialectRules | unde
 /** True if WHERE names only measurements of the devices that have the selected series. */
 function testsOwnMeasurements(select: BoundSelect): boolean {
   if (!namesIn([select.where]).every(isMeasurementName)) return false;
-  const selected = selectedNamesOf(select);
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
-  if (!selected.every(isOneNode)) return false;
-  // `*` also finds the devices below FROM. Only GROUP BY TAGS filters those by their own series.
-  const hasAllDevices = select.shape === "pivot" || seriesInputOf(select).from.every((path) => path.endsWith(".**"));
-  return hasAllDevices || !selected.some(spansDevices);
+  if (!selectedNamesOf(select).every(isOneNode)) return false;
+  return !mayFindNested(select) || seriesInputOf(select).assumesFlat === true;
+}
+
+/** `*` also finds the devices below those of FROM. Only GROUP BY TAGS filters them by their own series. */
+function mayFindNested(select: BoundSelect): boolean {
+  if (select.shape === "pivot" || seriesInputOf(select).from.every((path) => path.endsWith(".**"))) return false;
+  return selectedNamesOf(select).some(spansDevices);
+}
+
+/** Returns the query with `assumesFlat`, if that lets replicas filter. Otherwise it returns undefined. */
+export function assumingFlat(select: BoundSelect, rules: DialectRules): BoundSelect | undefined {
+  const { input } = select;
+  if (input.of !== "series" || !filtersEachMatch(select, rules)) return undefined;
+  // Replicas name only examples of a level, which show a nested device by its depth. Skipped series are named by pattern.
+  if (input.from.some((path) => path.includes("**")) || (input.skipped?.size ?? 0) > 0) return undefined;
+  const flat = { ...select, input: { ...input, assumesFlat: true } } as const;
+  return filtersOnReplicas(flat, rules) ? flat : undefined;
+}
+
+/** The binder then binds again without `assumesFlat`. A user sees the error only if the device appears after the first row. */
+export class NestedDevices extends RingtideError {
+  constructor(device: string) {
+    super("QUERY_CANCELLED", `the device ${device} was created while the query was running: run it again`);
+  }
+}
+
+/** Throws `NestedDevices` if the replicas have filtered a device by its own series, instead of those of its parent. */
+export function checkFlat({ items, matchedPaths = [] }: Source, found: MatchedSeries): void {
+  for (const { patterns } of items)
+    for (const [prefix, pattern] of patterns.entries()) {
+      const depth = nodesOf(matchedPaths[prefix] ?? "root").length;
+      const nested = found[pattern]?.find(({ device }) => nodesOf(device).length > depth);
+      if (nested !== undefined) throw new NestedDevices(nested.device);
+    }
 }
 
 /** Returns the part of the query whose result depends on which rows each device has, and has no column for each. */

@@ -80,7 +80,7 @@ export function readsByDevice(select: BoundSelect): boolean {
 }
 
 export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext): Source {
-  const { from, rowMarker } = seriesInputOf(select);
+  const { from, rowMarker, assumesFlat } = seriesInputOf(select);
   const byDevice = readsByDevice(select);
   const isPivot = select.shape === "pivot" && !byDevice;
   const { rules: dialect = OWN_RULES } = options;
@@ -123,6 +123,7 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
     predicate: filtersDevicesOnCoordinator(select, isOnCoordinator) ? undefined : predicate,
     matchFilter,
     matchedPaths: matchesDevices(select, rules) ? from : undefined,
+    assumesFlat: assumesFlat && select.shape === "columns" && matchesDevices(select, rules),
     unreportedNames: pathTags?.filtersDevices === true ? unreportedNamesOf(select, options) : undefined,
     runsOnCoordinator: isOnCoordinator,
     compared,

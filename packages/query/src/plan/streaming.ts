@@ -34,8 +34,8 @@ const FEW_SET_WINDOWS = 512;
 const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
 
 /** False if the result depends on having all its columns at once. */
-function mayStream({ compared, keepsMissing }: Source): boolean {
-  return compared.length === 0 && keepsMissing !== true;
+function mayStream({ compared, keepsMissing, assumesFlat }: Source): boolean {
+  return compared.length === 0 && keepsMissing !== true && assumesFlat !== true;
 }
 
 /** For a plan whose `tags` step directly gets the aggregates of the replicas. */
