@@ -139,6 +139,19 @@ describe("operators without spaces", () => {
     ["SELECT flow-rate FROM (SELECT flow, rate, flow-rate FROM root.x.d)", ["flow-rate"]],
   ])("leave a name that exists: %s", async (sql, names) => expect(await namesOf(sql)).toEqual(names));
 
+  it.each([
+    [".5-a, .5+a, .5/a, .5%a, .5%2+a, .5e1-a FROM root.x.d", ".5 - a, .5 + a, .5 / a, .5 % a, .5 % 2 + a, .5e1 - a"],
+    ["b * (.5-a), b - .5-a FROM root.x.d", "b * (.5 - a), b - .5 - a"],
+    ["d.b * *.a, 2 * *.a, *.b * *.a FROM root.x", "d.b * (*.a), 2 * (*.a), *.b * (*.a)"],
+    ["2 * **.a, 2 * *d.a FROM root.x", "2 * (**.a), 2 * (*d.a)"],
+    ["2 * *emp, a * * * 2, a * *+1 FROM root.x.e", "2 * (*emp), a * (*) * 2, a * (*) + 1"],
+  ])("may touch a fraction or follow a star: %s", async (rest, spaced) => {
+    const expected = await cluster.rows(`SELECT ${spaced} ${rest.slice(rest.indexOf("FROM"))}`);
+    const { names, rows } = await cluster.rows(`SELECT ${rest}`);
+    expect([names, rows]).toEqual([expected.names, expected.rows]);
+    expect(rows).not.toEqual([]);
+  });
+
   it("do not apply to backquotes, or to IoTDB 0.12", async () => {
     expect(await errorOf("SELECT `a-b` FROM root.x.d")).toBe("PATH_NOT_FOUND no series root.x.d.a-b");
     expect((await cluster.rows("SELECT a-b FROM root.x.d", "UTC", "iotdb-0.12")).names).toEqual([]);
@@ -158,7 +171,6 @@ describe("operators without spaces", () => {
     expect(await errorOf("SELECT a*b+c, nope(a-b) FROM root.x.d")).toMatch(
       /line 1:15: unknown function 'nope'.*\nSELECT a\*b\+c, nope\(a-b\) FROM root.x.d\n {14}\^{4}$/,
     );
-    expect(await errorOf("SELECT .5-a FROM root.x.d")).toContain("unexpected character '.': write 0.5\n");
     expect(await errorOf("SELECT tmp*1.8 FROM root.x.d ALIGN BY DEVICE")).toContain(
       "nothing is named tmp*1.8, and there is no tmp to calculate tmp * 1.8\n",
     );

@@ -35,7 +35,10 @@ import {
 } from "./tokens.ts";
 
 const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
-const FRACTION_BEFORE_SIGN = /\.\d{1,20}(?=[-+/%])/y;
+/** Other numbers may continue as a name, such as `1-phase`, but no name begins with a dot. */
+const FRACTION_BEFORE_SIGN = /\.\d+(?:[Ee][+-]?\d+)?(?=[-+/%])/y;
+/** After a multiplication and a space. Before a sign, the star is a whole operand. */
+const WILDCARD_FACTOR = /(?<=\s)\*(?![-+/%])/y;
 const BYTES = /[Xx]'[^']*'/y;
 
 export interface ScanOptions
@@ -89,6 +92,8 @@ class Scanner {
   readonly #joined: IToken[] = [];
   /** The start of the last name that belongs in `#joined`. */
   #joinedAt = -1;
+  /** The last token of `#operatorAt`. As a wildcard, `*` has the same type. */
+  #lastOperator: IToken | undefined;
   /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
@@ -218,9 +223,12 @@ class Scanner {
     const last = this.#tokens.at(-1);
     const type = symbolOf(sign);
     if (last === undefined || type === undefined || this.#text.startsWith("/*", at)) return undefined;
+    if (last === this.#lastOperator && matchAt(WILDCARD_FACTOR, this.#text, at) !== undefined) return undefined;
     const isKeyword = BEFORE_VALUE.has(last.tokenType) || (last.tokenType === LAST && this.#isBehindSelect());
     const isBehindValue = last.tokenType === CloseRound || (tokenMatcher(last, SingleValue) && !isKeyword);
-    return isBehindValue ? tokenOf(sign, type, at) : undefined;
+    if (!isBehindValue) return undefined;
+    this.#lastOperator = tokenOf(sign, type, at);
+    return this.#lastOperator;
   }
 
   #isBehindSelect(): boolean {
@@ -301,7 +309,10 @@ function withDoubledQuotes(quoted: string): string {
 function numericAt(text: string, at: number, { numeric }: Patterns): IToken | undefined {
   numeric.lastIndex = at;
   const match = numeric.exec(text);
-  if (match === null) return undefined;
+  if (match === null) {
+    const fraction = matchAt(FRACTION_BEFORE_SIGN, text, at);
+    return fraction === undefined ? undefined : tokenOf(fraction, Decimal, at);
+  }
   if (match[5] !== undefined) return tokenOf(match[0], Integer, at);
   if (match[4] !== undefined) return tokenOf(match[0], Decimal, at);
   return tokenOf(match[0], match[3] === undefined ? DateTime : DurationText, at);
@@ -324,10 +335,7 @@ function strangeAt(text: string, at: number): Fault {
     return new Fault("SQL_SYNTAX", { offset: at, length: 2 }, "the comment that begins here is not closed with */");
   const strange = String.fromCodePoint(text.codePointAt(at) ?? 0);
   const shown = /[\p{C}\p{Z}]/u.test(strange) ? `with code ${strange.codePointAt(0)}` : quote(strange);
-  // In `.5-a`, the digits continue like a name.
-  const fraction = matchAt(FRACTION_BEFORE_SIGN, text, at);
-  const advice = fraction === undefined ? "" : `: write 0${fraction}`;
-  return new Fault("SQL_SYNTAX", { offset: at, length: strange.length }, `unexpected character ${shown}${advice}`);
+  return new Fault("SQL_SYNTAX", { offset: at, length: strange.length }, `unexpected character ${shown}`);
 }
 
 function matchAt(pattern: RegExp, text: string, at: number): string | undefined {
