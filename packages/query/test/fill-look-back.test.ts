@@ -63,6 +63,42 @@ it.each(["ORDER BY site", "ORDER BY avg(valve) DESC, time", "WITHOUT NULL ANY", 
   },
 );
 
+it.each([
+  ["NOT time < 15 AND time < 40", [4, 4, 8]],
+  ["NOT 14 >= time", [4, 4, 8]],
+  ["NOT (NOT time >= 15)", [4, 4, 8]],
+  ["NOT (time < 15 OR time > 30)", [4, 4]],
+  ["NOT (time NOT BETWEEN 15 AND 30)", [4, 4]],
+  ["NOT (time < 15 OR flow <= 0)", [1, 1]],
+  ["NOT (flow > 7 OR time < 15 OR flow <= 0)", [null, null]],
+  // Neither of these is a bound.
+  ["NOT (time < 15 AND time > 0)", [null, null, 8]],
+  ["NOT time = 3", [2, 4, 4, 4, 8]],
+])("NOT does not hide a lower bound: %s", async (where, expected) => {
+  const sql = `SELECT valve, flow FROM root.p.d WHERE ${where} FILL(previous)`;
+  expect(await firstColumn(clusterOf(DEVICE), sql)).toEqual(expected);
+});
+
+it.each([
+  ["*, valve", "", "DEVICE"],
+  ["valve, *", "", "DEVICE"],
+  ["*, valve * 2", "", "DEVICE"],
+  ["*, valve", "", "TAGS()"],
+  ["last_value(*), last_value(valve)", "GROUP BY time(5ms)", "DEVICE"],
+  ["avg(*), avg(valve)", "GROUP BY time(5ms)", "DEVICE"],
+])("a nested device gets no value in the column of a name: %s %s %s", async (items, windows, alignment) => {
+  const nested = [seriesOf("root.p.d.m", "valve", { 5: 7, 36: 9 }), seriesOf("root.p.d.m", "flow", { 21: 1 })];
+  const cluster = clusterOf([...DEVICE, ...nested]);
+  for (const paths of ["root.p.d", "root.p.d*", "root.p.d, root.p.other"]) {
+    const rowsFrom = async (from: number) => {
+      const range = `WHERE time >= ${from} AND time < 40`;
+      const sql = `SELECT ${items} FROM ${paths} ${range} ${windows} FILL(previous) ALIGN BY ${alignment}`;
+      return (await cluster.rows(sql)).rows.filter(({ time = 0n }) => time >= 15n);
+    };
+    expect(await rowsFrom(15), paths).toEqual(await rowsFrom(0));
+  }
+});
+
 it("IoTDB's clients get no value from before the range", async () => {
   const sql = `SELECT valve, flow ${RANGE} FILL(previous)`;
   expect(await firstColumn(clusterOf(DEVICE), sql, "iotdb-1")).toEqual([null, null, 8]);

@@ -1,6 +1,15 @@
 /* Translates the syntax of a SELECT into a `BoundSelect`, without any fact about the schema or the data. */
 
-import { DEVICE_KEY, type Expression, fixTime, LEVEL_KEY, type SelectStatement, singleTime } from "@ringtide/sql";
+import {
+  type Call,
+  callOf,
+  DEVICE_KEY,
+  type Expression,
+  fixTime,
+  LEVEL_KEY,
+  type SelectStatement,
+  singleTime,
+} from "@ringtide/sql";
 import type { QueryOptions, SeriesOptions } from "../api.ts";
 import { type BoundSelect, NO_CLAUSES, type PartitionBy } from "../bound-select.ts";
 import { isTimeTest } from "../plan/cuts.ts";
@@ -10,6 +19,7 @@ import { tagPredicateOf } from "../plan/select.ts";
 import { ALL_TIMES, intersectRanges } from "../ranges.ts";
 
 const BOUNDS: readonly string[] = ["<", "<=", "=", ">=", ">"];
+const NEGATED_BOUNDS: readonly string[] = ["<", "<=", "!=", ">=", ">"];
 
 /** Throws TIME_OUT_OF_RANGE. */
 export function bindClauses(
@@ -79,9 +89,25 @@ function withoutBounds(condition: Expression, bounds: Expression[]): Expression 
     const inputs = condition.inputs.flatMap((input) => withoutBounds(input, bounds) ?? []);
     return inputs.length > 1 ? { ...condition, inputs } : inputs[0];
   }
+  if (condition.function === "not") return withoutNegatedBounds(condition, bounds);
   if (!BOUNDS.includes(condition.function) || !isTimeTest(condition)) return condition;
   bounds.push(condition);
   return undefined;
+}
+
+/** Finds the bounds in `NOT time < a` and `NOT (time < a OR …)`. A condition without any keeps its form. */
+function withoutNegatedBounds(negation: Call, bounds: Expression[]): Expression | undefined {
+  const [negated] = negation.inputs;
+  if (negated?.kind !== "call") return negation;
+  if (NEGATED_BOUNDS.includes(negated.function) && isTimeTest(negated)) {
+    bounds.push(negation);
+    return undefined;
+  }
+  if (negated.function !== "not" && negated.function !== "or") return negation;
+  const conjuncts = negated.function === "not" ? negated.inputs : negated.inputs.map((one) => callOf("not", [one]));
+  const known = bounds.length;
+  const rest = withoutBounds(callOf("and", conjuncts), bounds);
+  return bounds.length > known ? rest : negation;
 }
 
 function inputOf(

@@ -1,8 +1,10 @@
 /* Plans the requests with which FILL(previous) finds the values from before the range of WHERE. */
 
+import { nodesOf, PathPattern } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callOf, type Expression, PATH_TAG, type SelectItem, seriesIn } from "@ringtide/sql";
 import { type BoundSelect, columnLevelsOf, seriesInputOf, withoutRowClauses, withParameters } from "../bound-select.ts";
+import { spansDevices } from "../expressions/matches.ts";
 import type { LookBack, RowsPlan } from "../model.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { replicaKeyOf } from "./keys.ts";
@@ -21,12 +23,16 @@ export class EarlierPlans {
   readonly #select: BoundSelect;
   readonly #items: readonly Expression[];
   readonly #keys: readonly string[];
+  /** True if `*` selects devices below FROM, for which another name of the statement selects nothing. */
+  readonly #mixesDepths: boolean;
 
   constructor({ select, items, keys }: LookBack) {
     this.hasFilter = select.where !== undefined;
     this.#select = select;
     this.#items = items;
     this.#keys = keys;
+    const names = distinctSeries(items).flatMap(seriesIn);
+    this.#mixesDepths = select.shape !== "columns" && new Set(names.map(({ text }) => spansDevices(text))).size > 1;
   }
 
   /** False if the last points of the series cannot be assigned to the columns of these items. */
@@ -39,7 +45,7 @@ export class EarlierPlans {
   isLastPoint(item: number): boolean {
     const { having, shape } = this.#select;
     const expression = this.#items[item];
-    if (this.hasFilter || having !== undefined) return false;
+    if (this.hasFilter || having !== undefined || this.#mixesDepths) return false;
     if (expression?.kind !== "call") return expression?.kind === "series";
     return shape !== "sets" && expression.function === "last_value" && expression.inputs[0]?.kind === "series";
   }
@@ -98,9 +104,10 @@ export class EarlierPlans {
   #narrowed(partitions: readonly string[], range: TimeRange): BoundSelect {
     // A device may lack series, or have been deleted in the meantime.
     const select = { ...withParameters(this.#select, { range }), keepsMissing: true };
-    const ofDevices = (from: readonly string[]): BoundSelect => ({
+    const input = seriesInputOf(select);
+    const ofDevices = (devices: readonly string[]): BoundSelect => ({
       ...select,
-      input: { ...seriesInputOf(select), from },
+      input: { ...input, from: this.#mixesDepths ? prefixesMatching(input.from, devices) : devices },
     });
     if (select.shape !== "sets") return select.shape === "devices" ? ofDevices(partitions) : select;
     const sets = partitions.map(valuesOfSet);
@@ -112,6 +119,14 @@ export class EarlierPlans {
     const operands = tagCondition === undefined ? tests : [tagCondition, ...tests];
     return withParameters(select, { tagCondition: operands.length > 1 ? { kind: "and", operands } : operands[0] });
   }
+}
+
+/** Returns the paths at or above the devices that FROM stands for. */
+function prefixesMatching(from: readonly string[], devices: readonly string[]): readonly string[] {
+  const patterns = from.map((path) => new PathPattern(`${path}!`));
+  const prefixes = devices.map(nodesOf).flatMap((nodes) => nodes.map((_, last) => nodes.slice(0, last + 1)));
+  const matching = prefixes.filter((prefix) => patterns.some((pattern) => pattern.matches(prefix)));
+  return Array.from(new Set(matching.map((prefix) => prefix.join("."))));
 }
 
 /** Omits the notes, which the statement itself has given. */

@@ -1,4 +1,4 @@
-import { callOf, type Expression, type FunctionName, type SelectStatement } from "@ringtide/sql";
+import { callOf, type Expression, type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { Question } from "./random-selects.ts";
 import { conjunctsOf } from "./sets/clock-windows.ts";
 
@@ -12,13 +12,26 @@ export function beforeRange(
 ): SelectStatement | undefined {
   if (isAggregated && statement.groupByClock === undefined) return undefined;
   if (!clauses.fill.some(({ method }) => method.startsWith("previous"))) return undefined;
-  const conjuncts = conjunctsOf(statement.where).flatMap(withoutBetween);
+  const conjuncts = conjunctsOf(statement.where).flatMap(withoutNot).flatMap(withoutBetween);
   const bounds = conjuncts.flatMap((test) => lowerBoundOf(test) ?? []);
   const value = bounds.sort((a, b) => (a < b ? -1 : 1)).at(-1);
   if (value === undefined) return undefined;
   const isEarlier = callOf("<", [{ kind: "time" }, { kind: "constant", value: { kind: "integer", value } }]);
   const rest = conjuncts.filter((test) => lowerBoundOf(test) === undefined);
   return { ...statement, where: rest.reduce((all, test) => callOf("and", [all, test]), isEarlier) };
+}
+
+const OPPOSITE: Partial<Record<FunctionName, FunctionName>> = { "<": ">=", "<=": ">", ">": "<=", ">=": "<", "!=": "=" };
+
+/** Moves NOT into the comparisons of the time, and returns the tests that must all hold. */
+function withoutNot(test: Expression): readonly Expression[] {
+  const negated = test.kind === "call" && test.function === "not" ? test.inputs[0] : undefined;
+  if (negated?.kind !== "call") return [test];
+  if (negated.function === "not") return negated.inputs.flatMap(conjunctsOf).flatMap(withoutNot);
+  if (negated.function === "or") return negated.inputs.flatMap((one) => withoutNot(callOf("not", [one])));
+  const opposite = OPPOSITE[negated.function];
+  const isOfTime = negated.inputs.some(({ kind }) => kind === "time") && seriesIn(negated).length === 0;
+  return [opposite !== undefined && isOfTime ? callOf(opposite, negated.inputs) : test];
 }
 
 /** Splits a test with two bounds. */
