@@ -48,8 +48,8 @@ export interface SelectParameters {
   readonly firstPoint?: bigint | undefined;
   /** Where a statement without any time range ends, instead of now. Values hold at this instant, but for no time. */
   readonly lastPoint?: bigint | undefined;
-  /** The range that `rate` divides by if WHERE has no lower bound. */
-  readonly rateRange?: TimeRange | undefined;
+  /** The ticks that each `rate` divides by if WHERE has no lower bound. See `operators/held/rate-spans.ts`. */
+  readonly rateSpans?: ReadonlyMap<string, number> | undefined;
   /** The earlier windows in which FILL searches for values, in place of `timeWindows`. */
   readonly windows?: WindowSpec | undefined;
 }

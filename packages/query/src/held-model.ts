@@ -58,6 +58,8 @@ export const LENGTH_ITEM = -2;
 export const POINT_ITEM = -3;
 /** The item of the columns that `RowColumn.pointsAt` refers to. */
 export const POINTS_OF_HELD_ITEM = -4;
+/** With several matches, the item of the column that is true for the rows that begin an interval, even the last instant. */
+export const INTERVAL_ITEM = -5;
 
 /**
  * The parameter that the planner adds to `integral` of held values. With `intervals`, a second input has the length of

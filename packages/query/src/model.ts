@@ -349,6 +349,8 @@ export interface ComputedItem {
   readonly typeIfMissing?: SeriesTypeName;
   /** If set, the item is null in the rows that a `hold` step has inserted. */
   readonly isOnlyAtPoints?: boolean;
+  /** If set, a device that lacks some of the operands has a column too, in which they are null. */
+  readonly allowsMissingOperands?: boolean;
   /** An earlier item. This one has no relative name, and is repeated for each match of that one, in its rows. */
   readonly followsItem?: number | undefined;
 }
@@ -371,6 +373,8 @@ export interface SecondsStep {
   readonly ticksPerSecond: number;
   readonly range: TimeRange;
   readonly windows: WindowSpec | undefined;
+  /** If set, these replace the range. See `SelectParameters.rateSpans`. */
+  readonly rateSpans?: ReadonlyMap<string, number> | undefined;
 }
 
 export interface ComputeStep {

@@ -5,6 +5,7 @@ import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { needsCoordinator } from "../src/functions/aggregates.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
+import { answerOf } from "./support/questions.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PLACES = ["root.a", "root.b"];
@@ -48,6 +49,49 @@ describe("GROUP BY LEVEL", () => {
     ];
     const { names, rows } = await TestCluster.naive(all, PLACES, 2).rows(sql);
     expect([names.join(" "), ...rows.map(({ time, values }) => [time, ...values].join(" "))]).toEqual(expected);
+  });
+
+  it.each(["min(s), max(abs(s)), sum(s * 2)", "last(s), spread(s), percentile(s, 50), max(s + 1)"])(
+    "gives each streamed level the type of its own series: %s",
+    async (items) => {
+      const types = [DataType.INT32, DataType.INT64, DataType.FLOAT, DataType.DOUBLE];
+      const all = types.map((type, at): NaiveSeries => {
+        const points = [-3, 2].map((value, time) => ({
+          time: BigInt(time),
+          value: type === DataType.INT64 ? BigInt(value) : value,
+        }));
+        return { device: `root.a.d${at}`, measurement: "s", type, points };
+      });
+      const cluster = TestCluster.naive(all, PLACES);
+      const sql = `SELECT ${items} FROM root.a.* GROUP BY LEVEL = 2`;
+      const byColumns = await answerOf(cluster, sql, "UTC");
+      cluster.maxFleetColumns = 0;
+      expect(await answerOf(cluster, sql, "UTC")).toEqual(byColumns);
+    },
+  );
+
+  it.each([
+    "count_if(s > 0 OR t > 0)",
+    "count_if(s > 0 OR t > 0, 2)",
+    "count_if(NOT (s > 0 AND t > 0))",
+    "count_if(s IS NULL AND t > 0)",
+    "count(s BETWEEN 0 AND t)",
+    "count(concat(cast(s AS TEXT), cast(t AS TEXT)))",
+    "sum(CASE WHEN s > 0 THEN t ELSE 1 END)",
+    "max(CASE s WHEN 1 THEN 7 ELSE t END)",
+    "median(coalesce(s, 0) + t)",
+  ])("has the devices that lack an operand, as a tag set does: %s", async (item) => {
+    for (const seed of seeds(amount(5, 200))) {
+      const dice = new Dice(seed);
+      const all = ["d1.s", "d1.t", "d2.s", "d3.t"].map((path) => {
+        const times = [0, 1, 2, 3, 4, 5].filter((time) => time === 0 || dice.chance(0.6));
+        const points = Object.fromEntries(times.map((time) => [time, dice.below(5) - 2]));
+        return series(`root.a.${path.slice(0, 2)}`, path.slice(3), points);
+      });
+      const cluster = TestCluster.naive(all, PLACES, 2);
+      const rowsWith = async (clause: string) => (await cluster.rows(`SELECT ${item} FROM root.a.* ${clause}`)).rows;
+      expect(await rowsWith("GROUP BY LEVEL = 1"), `SEED=${seed}`).toEqual(await rowsWith("ALIGN BY TAGS()"));
+    }
   });
 
   it("gives the same result for `s + 0` as for `s`", async () => {

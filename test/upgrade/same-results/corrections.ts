@@ -56,6 +56,22 @@ const CORRECTIONS: Readonly<Record<string, Correction>> = {
       !isPlainTagQuery(select) &&
       select.fill.some(({ method }) => method !== "value"),
   },
+  "rate without a lower bound has the time of its own counters": {
+    changes: (select) =>
+      callsOf(select).some((call) => call.function === "rate") &&
+      (select.groupBy ?? select.groupByClock) === undefined &&
+      !conjunctsOf(select.where).some(isLowerBound),
+  },
+  "a level has the devices that lack an operand": {
+    changes: (select) =>
+      select.groupByLevels !== undefined && aggregatesOfNulls(select).some((call) => new Set(namesIn(call)).size > 1),
+  },
+  "a counter does not decide which rows another aggregate sees": {
+    changes: (select) =>
+      namesIn(select.where).length > 0 &&
+      aggregatesOfNulls(select).some((call) => entryOf(call.function).reads === undefined) &&
+      callsOf(select).some((call) => ["increase", "rate", "consumption"].includes(call.function)),
+  },
   "GROUP BY TAGS has the groups of all operands": {
     changes: (select) =>
       select.groupByTags !== undefined &&
@@ -123,6 +139,21 @@ function relatesSeries(select: SelectStatement): boolean {
   return shown.some((expression) => namesIn(expression).length > 1 || callsIn(expression).some(seesOtherRows));
 }
 
+function aggregatesOfNulls(select: SelectStatement): readonly Call[] {
+  return callsOf(select).filter(
+    (call) => isAggregate(call.function) && callsIn(call).some((inner) => SEES_NULLS.includes(inner.function)),
+  );
+}
+
+function conjunctsOf(condition: Expression | undefined): readonly Call[] {
+  if (condition?.kind !== "call") return [];
+  return condition.function === "and" ? condition.inputs.flatMap(conjunctsOf) : [condition];
+}
+
+function isLowerBound({ function: name, inputs: [subject] }: Call): boolean {
+  return subject?.kind === "time" && [">", ">=", "=", "between"].includes(name);
+}
+
 function needsOneDevice(select: SelectStatement): boolean {
   const seesAllRows = ({ function: name, parameters }: Call): boolean =>
     name === "count_time" || (name === "count_if" && parameters?.get("ignoreNull")?.toLowerCase() === "false");
@@ -176,5 +207,8 @@ function fillsFromBeforeRange(select: SelectStatement): boolean {
   if (groupBy !== undefined) return select.alignByTags !== undefined;
   const hasRows =
     groupByClock !== undefined || (!calls.some((call) => isAggregate(call.function)) && !singleTime(where));
-  return hasRows && timeTestsOf(select).some((test) => [">", ">=", "=", "between"].includes(test.function));
+  const negated = (where === undefined ? [] : callsIn(where))
+    .filter((call) => call.function === "not")
+    .flatMap(callsIn);
+  return hasRows && timeTestsOf(select).some((test) => isLowerBound(test) || negated.includes(test));
 }

@@ -56,7 +56,7 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
     return await times.withRangeOfInput({ ...select, input: { of: "subquery", select: inner } }, inner);
   }
   if (shape === "pivot") checkTagGroups(select, run.rules);
-  let known = times.hasOpenRate(select) ? await times.withRateRange(select) : select;
+  let known = times.hasOpenRate(select) ? await times.withRateSpans(select) : select;
   if (shape !== "sets" && (columnLimit !== undefined || columnOffset > 0)) known = await withChosenSeries(known, run);
   if (known.timeWindows?.kind === "clock") known = await times.withFirstPoint(known);
   if (input.of !== "fields") return known;

@@ -16,6 +16,7 @@ import type { QueryPacer } from "../budget.ts";
 import type { RunPlan } from "../coordinator/fill.ts";
 import { QueryRun } from "../coordinator/reply.ts";
 import type { Plan, Rows } from "../model.ts";
+import { spansOf } from "../operators/held/rate-spans.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { partitioned } from "../partitions.ts";
@@ -100,14 +101,21 @@ export class DataTimes {
     return countersOfRates(select).length > 0 && rangeOf(select, this.#now).from === MIN_TIME;
   }
 
-  /** Without a lower bound, a rate refers to the time from the first point of all its counters to the last. */
-  async withRateRange(select: BoundSelect): Promise<BoundSelect> {
+  /** Without a lower bound, a rate refers to the time from the first point of its counters to the last. */
+  async withRateSpans(select: BoundSelect): Promise<BoundSelect> {
     const plain = firstTimesOf(this.#withoutHeldFilter(select));
-    const items = countersOfRates(select)
+    const counters = countersOfRates(select);
+    const ofCounters = counters
       .flatMap((counter) => [callOf("min_time", [counter]), callOf("max_time", [counter])])
       .map((expression) => ({ expression, alias: undefined }));
-    const { from, to } = await this.#queryTimes({ ...plain, items, keepsMissing: true });
-    return withParameters(select, { rateRange: { from, to: to - 1n } });
+    // The other series tell which devices a reference series is read for.
+    const hasReference = counters.flatMap(seriesIn).some(({ isReference }) => isReference);
+    const times = { ...plain, items: hasReference ? [...ofCounters, ...plain.items] : ofCounters, keepsMissing: true };
+    const { rules, budget } = this.#context.run;
+    const rateSpans = await this.#inOwnRun(async (run) =>
+      spansOf(await this.#open(times, run), rules, budget, run.pacer),
+    );
+    return withParameters(select, { rateSpans });
   }
 
   /**
@@ -121,10 +129,9 @@ export class DataTimes {
     // The planner refuses such a query.
     if (!input.answer.hasTime) return outer;
     const select = narrowedTo(outer, rangeOfResult(input));
-    if (!hasClock && !this.hasOpenRate(select)) return select;
+    if (!hasClock) return this.hasOpenRate(select) ? await this.withRateSpans(select) : select;
     const range = clockRange(rangeOf(select, this.#now), select.parameters.lastPoint ?? this.#now);
     const times = range.from === MIN_TIME ? await this.#timesOfRows(input, range.to) : range;
-    if (!hasClock) return withParameters(select, { rateRange: { from: times.from, to: times.to - 1n } });
     return isEmptyRange(times) ? withoutRows(select) : withParameters(select, { firstPoint: times.from });
   }
 
@@ -175,12 +182,16 @@ export class DataTimes {
 
   /** Returns the range of the times that a query selects. */
   #queryTimes(select: BoundSelect): Promise<TimeRange> {
-    const { runPlan } = this.#context;
     return this.#inOwnRun(async (run) => {
-      const plan = await planOf(await this.#complete(select, { ...this.#context, run }), run);
-      const rows = await runPlan(run, { ...plan, steps: plan.steps.filter(({ kind }) => kind !== "notes") });
-      return await rangeOfValues(rows, run.pacer);
+      const completed = await this.#complete(select, { ...this.#context, run });
+      return await rangeOfValues(await this.#open(completed, run), run.pacer);
     });
+  }
+
+  /** Runs a complete query without its notes. */
+  async #open(select: BoundSelect, run: QueryRun): Promise<Rows> {
+    const plan = await planOf(select, run);
+    return await this.#context.runPlan(run, { ...plan, steps: plan.steps.filter(({ kind }) => kind !== "notes") });
   }
 
   /** Returns the range of the times of a plan's rows, up to the time `last`. */
@@ -188,7 +199,7 @@ export class DataTimes {
     return this.#inOwnRun(async (run) => rangeOfRows(await this.#context.runPlan(run, plan), last, run.pacer));
   }
 
-  async #inOwnRun(query: (run: QueryRun) => Promise<TimeRange>): Promise<TimeRange> {
+  async #inOwnRun<T>(query: (run: QueryRun) => Promise<T>): Promise<T> {
     const { cluster, options, signal } = this.#context.run;
     const run = new QueryRun(cluster, { ...options, signal });
     try {

@@ -1,6 +1,16 @@
 /* Runs aggregates of expressions by level without a column per series. See `plan/streaming.ts`. */
 
-import type { Column, ColumnBatch } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnFromValues,
+  commonType,
+  DataType,
+  rowsOf,
+  type SeriesType,
+  storedType,
+  valueAt,
+} from "@ringtide/tsfile";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { partsOf } from "../functions/aggregates.ts";
 import {
@@ -17,6 +27,7 @@ import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.t
 import { aggregateTypeOf, columnKey, levelOfDevice } from "../operators/aggregate-columns.ts";
 import { Aggregation } from "../operators/aggregation.ts";
 import { arrangeColumns, noBatches, noRows } from "../operators/columns.ts";
+import { hasRounded } from "../operators/common-type.ts";
 import { computeColumns } from "../operators/compute.ts";
 import { rowsPerBatch } from "../operators/merge.ts";
 import { runsOf } from "../operators/time-windows.ts";
@@ -175,8 +186,12 @@ class LevelAggregation {
       const place = this.#places.get(columnKey(column.item, call.name, measurement));
       // A measurement that was created after the query began has no call.
       if (place === undefined) continue;
-      const { type } = this.#calls[place] as AggregateCall;
-      distinct.set(`${partition} ${place}`, { column: { ...column, type }, partition, place });
+      const id = `${partition} ${place}`;
+      const { type: shared } = this.#calls[place] as AggregateCall;
+      // The devices were converted to the type that all levels have in common. A rounded integer cannot be restored.
+      const own = commonType(distinct.get(id)?.column.type ?? column.type, column.type);
+      const type = own === undefined || hasRounded(this.#query.findings) ? shared : own;
+      distinct.set(id, { column: { ...column, type }, partition, place });
     }
     const all = [...distinct.values()];
     return { columns: all.map(({ column }) => column), batches: this.#batches(all) };
@@ -190,11 +205,22 @@ class LevelAggregation {
       for (const [partition, own] of Map.groupBy(outputs.entries(), ([, output]) => output.partition)) {
         if (pacer.isDue) await pacer.pace();
         const results = aggregation.accumulators.finish(windows.map((window) => aggregation.cellOf(partition, window)));
-        for (const [at, { place }] of own) columns[at] = results[place] as Column;
+        for (const [at, { column, place }] of own) columns[at] = narrowed(results[place] as Column, column.type);
       }
       yield { rows: windows.length, times: labelsOf(this.#grid, windows), columns };
     }
   }
+}
+
+/** Returns values that were widened to their own type. */
+function narrowed(column: Column, type: SeriesType): Column {
+  if (column.type === storedType(type)) return column;
+  const values = Array.from({ length: rowsOf(column) }, (_, row) => {
+    const value = valueAt(column, row);
+    if (value === null) return undefined;
+    return type === DataType.INT64 ? BigInt(value as number) : Number(value);
+  });
+  return columnFromValues(type, values);
 }
 
 interface LevelOutput {

@@ -1,4 +1,4 @@
-import type { Expression, FunctionName } from "@ringtide/sql";
+import { callsIn, type Expression, type FunctionName } from "@ringtide/sql";
 import type { Predicate } from "../model.ts";
 
 /** The functions that may return a value even if an input is null. */
@@ -15,6 +15,11 @@ export const TAKES_NULL: readonly FunctionName[] = [
   "e",
   "pi",
 ];
+
+/** True if the expression may have a value although one of its series is null. */
+export function takesNull(expression: Expression): boolean {
+  return callsIn(expression).some((call) => TAKES_NULL.includes(call.function));
+}
 
 /** True if the predicate can hold only at timestamps where at least one of its series has a value. */
 export function needsSeries(predicate: Predicate): boolean {

@@ -1,7 +1,7 @@
 /* Compiles a `compute` step: a column for each combination of an item's operands, and the rows that each one sees. */
 
 import { RingtideError } from "@ringtide/common";
-import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
+import { callsIn, seriesIn } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, SeriesType } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { withNulls } from "../columns.ts";
@@ -90,7 +90,10 @@ export async function compileStep(
   const results: ComputedColumn[] = [];
   for (const column of planned) {
     if (pacer.isDue) await pacer.pace();
-    results.push(compiler.compile(column));
+    const compiled = compiler.compile(column);
+    // Such a column has no values, and its type may not be that of the other devices.
+    const isVoid = step.items[column.item]?.allowsMissingOperands === true && compiled.column.isMissing === true;
+    if (!isVoid || column.operands.every(({ at }) => at >= 0)) results.push(compiled);
   }
   const conditionOf = step.condition === undefined ? undefined : compiler.conditionOf.bind(compiler, step.condition);
   return {
@@ -143,6 +146,8 @@ function rowKindOf(
   const readsIntervals = isOnlyAtPoints !== true && items.some((item) => item.isOnlyAtPoints !== undefined);
   // In raw rows, the purpose of `locf` is to have a value in the rows of other series.
   const carriesValues = needsValue && operands.every(isHeld) && !joinsRows(expression);
+  // Unlike a time-weighted aggregate, these would count an instant at which only another device has a point.
+  if (readsIntervals && seriesIn(expression)[0]?.holding?.isOverTime === true) return "ownOrInterval";
   if (ofPoints !== true || readsIntervals || carriesValues) return hasCondition ? "passing" : undefined;
   return hasCondition || followsItem !== undefined || operands.some(isHeld) || seesEmptyRows(expression)
     ? "own"
@@ -202,24 +207,29 @@ function* inOrderOfPrefixes(lists: readonly (readonly ReadColumn[])[]): Generato
   }
 }
 
-/** True for coalesce of series that are aligned by time. A device that lacks one of them still has a column. */
-function coalescesSeries(expression: Expression, lists: readonly (readonly ReadColumn[])[]): boolean {
+/** True if the operands are series that are aligned by time, and a device that lacks one of them still has a column. */
+function keepsIncompleteDevices(
+  { expression, allowsMissingOperands }: ComputedItem,
+  lists: readonly (readonly ReadColumn[])[],
+): boolean {
+  const isAllowed = allowsMissingOperands === true && hasMatches(lists);
   return (
-    callsIn(expression).some((call) => call.function === "coalesce") &&
+    (isAllowed || callsIn(expression).some((call) => call.function === "coalesce")) &&
     operandsIn(expression).every((operand) => operand.kind === "series" && isSingleName(operand.path)) &&
     lists.every((columns) => columns.every(({ key }) => key.startsWith("root.")))
   );
 }
 
-/** Returns undefined unless the item has several operands, and has coalesce or is the argument of a held aggregate. */
+/** Returns undefined unless the item has several operands, and may lack some or is the argument of a held aggregate. */
 function deviceCombinations(
-  { expression }: ComputedItem,
+  item: ComputedItem,
   lists: readonly (readonly ReadColumn[])[],
 ): IteratorObject<Combination> | undefined {
+  const { expression } = item;
   const first = lists.length > 1 ? operandsIn(expression)[0] : undefined;
   if (first?.kind !== "series") return undefined;
-  if (first.path.holding?.isPerDevice !== true && !coalescesSeries(expression, lists)) return undefined;
-  const needsFirstOperand = followsFirstSeries(expression);
+  if (first.path.holding?.isPerDevice !== true && !keepsIncompleteDevices(item, lists)) return undefined;
+  const needsFirstOperand = item.allowsMissingOperands !== true && followsFirstSeries(expression);
   const all = combinationsByDevice(seriesIn(expression), lists);
   return (needsFirstOperand ? withFirstSeries(all) : all).map((operands) => {
     return { operands, prefix: operands[0]?.prefix ?? 0, match: jointMatch(operands), needsFirstOperand };

@@ -8,6 +8,7 @@ import type { QueryPacer } from "../budget.ts";
 import { projectColumns, spreadColumn } from "../columns.ts";
 import type { Program, ProgramRun } from "../expressions/bound.ts";
 import { hasSeveralMatches, MatchIndex, matchKey } from "../expressions/matches.ts";
+import { INTERVAL_ITEM } from "../held-model.ts";
 import { type ComputeStep, FILTER_ITEM, type Match, type MatchFilter } from "../model.ts";
 import { filterPartitions, type PartitionedBatch, partitioned, withColumns } from "../partitions.ts";
 import type { Work } from "../work.ts";
@@ -24,8 +25,11 @@ import {
 import type { ReadColumn } from "./held/combinations.ts";
 import { Parts } from "./parts.ts";
 
-/** Held values also pass a condition in the rows of other devices, and in those that only begin an interval. */
-export type RowKind = "own" | "passing";
+/**
+ * Held values also pass a condition in the rows of other devices, and in those that only begin an interval.
+ * `ownOrInterval` omits the rows of other devices that have no length.
+ */
+export type RowKind = "own" | "ownOrInterval" | "passing";
 
 /** What decides the rows of one match. */
 interface MatchTest {
@@ -137,6 +141,7 @@ export class MatchRows {
     holds: readonly Column[],
   ): Promise<PartitionedBatch> {
     const hasIntervals = this.#step.items.some(({ isOnlyAtPoints }) => isOnlyAtPoints !== undefined);
+    const intervals = this.#inputs.find(({ item }) => item === INTERVAL_ITEM);
     const kept = new Uint8Array(batch.rows);
     const columns = this.#flagCount === 0 ? [] : [...batch.columns];
     for (const { flags, condition, predicate, selected, points } of tests) {
@@ -152,6 +157,11 @@ export class MatchRows {
       mergeMask("or", kept, hasIntervals ? passing : own);
       if (flags.own !== undefined) columns[flags.own] = flagColumn(own);
       if (flags.passing !== undefined) columns[flags.passing] = flagColumn(passing);
+      if (flags.ownOrInterval === undefined) continue;
+      const rows = passing.slice();
+      mergeMask("and", rows, columnAt(batch, (intervals as ReadColumn).at).values as Uint8Array);
+      mergeMask("or", rows, own);
+      columns[flags.ownOrInterval] = flagColumn(rows);
     }
     return filterPartitions(this.#flagCount === 0 ? batch : partitioned(withColumns(batch, columns)), kept);
   }

@@ -216,10 +216,9 @@ export class HeldPlanner {
   /** The steps that directly follow the aggregates. */
   secondsSteps({ range, windows }: Pick<Source, "range" | "windows">): Step[] {
     if (!this.#aggregates.some((call) => ["rate", "duration", "duration_if"].includes(call.function))) return [];
-    const past =
-      this.select.parameters.rateRange ??
-      intersectRanges(range, { from: MIN_TIME, to: (this.#lastPoint ?? this.#now) - 1n });
-    return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
+    const past = intersectRanges(range, { from: MIN_TIME, to: (this.#lastPoint ?? this.#now) - 1n });
+    const { rateSpans } = this.select.parameters;
+    return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows, rateSpans }];
   }
 }
 

@@ -6,11 +6,13 @@ import {
   entryOf,
   isAggregate,
   isGroupKey,
+  type PathText,
   type SelectItem,
   seriesIn,
 } from "@ringtide/sql";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
-import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
+import { takesNull } from "../expressions/nulls.ts";
+import { operandsIn, seesEmptyRows, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep, GroupKey } from "../model.ts";
@@ -46,6 +48,8 @@ export interface StageOptions {
   readonly filtersMatches?: boolean;
   /** True if WHERE tests each device, and aggregates have a column for each. */
   readonly testsDevices?: boolean;
+  /** True if the columns of the devices are aggregated by level. */
+  readonly hasLevels?: boolean;
   readonly having: Expression | undefined;
   /** The expression that determines the boundaries of data-driven windows. */
   readonly decider: Expression | undefined;
@@ -106,7 +110,7 @@ export class PlannedItems {
 
 function stagesOf(
   all: readonly Item[],
-  { now, calledAs, isReadable, where, filtersMatches = false, having, decider, held }: StageOptions,
+  { now, calledAs, isReadable, where, filtersMatches = false, hasLevels = false, having, decider, held }: StageOptions,
 ): Stages {
   const isRead = (expression: Expression) => isReadAsItIs(expression, isReadable);
   const computes = where !== undefined || having !== undefined || filtersMatches || held?.isOnReplicas === false;
@@ -122,7 +126,7 @@ function stagesOf(
   const withWhere = (step: ComputeStep, read: Distinct): ComputeStep =>
     where === undefined && !filtersMatches
       ? step
-      : { ...filtered(step, where, read, now), isWhere: true, needsSelectedValue: true };
+      : { ...filtered(step, where, read, now), isWhere: true, needsSelectedValue: !needsAllRows(step) };
   if (operands.all.every(isRead) && (where === undefined || !ofAggregates)) {
     const filtering = withWhere(compute, operands);
     return { read: unnamed(operands), compute: filtering };
@@ -141,6 +145,7 @@ function stagesOf(
       ...computedItem(hidden(input), series, now),
       followsItem: input.leader && inputs.numberOf(input.leader),
       typeIfMissing: isCondition ? "BOOLEAN" : "DOUBLE",
+      ...(hasLevels && takesNull(input) && !readsIntervals(input) && { allowsMissingOperands: true }),
       ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: !readsIntervals(input) }),
     };
   });
@@ -150,6 +155,18 @@ function stagesOf(
     ofRows: { compute: rows, aggregates, decider: deciding, keys: keysAmong(inputs) },
     compute,
   };
+}
+
+/**
+ * True if an item could tell which rows are dropped for lack of a selected value, and a counter is among those values.
+ * Between its points, a counter has none in the rows of length 0, which also end batches and the values of other devices.
+ */
+function needsAllRows({ items }: ComputeStep): boolean {
+  const isCounter = ({ holding }: PathText): boolean => holding?.kind === "step" || holding?.kind === "meter";
+  return (
+    items.some(({ expression }) => seriesIn(expression).some(isCounter)) &&
+    items.some(({ expression, isOnlyAtPoints }) => isOnlyAtPoints === true && seesEmptyRows(expression))
+  );
 }
 
 /** True for an argument that also has a value in the rows that only begin an interval. */

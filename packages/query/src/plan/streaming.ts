@@ -5,9 +5,9 @@
  */
 
 import { hasWildcard } from "@ringtide/common";
-import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
+import { type Expression, seriesIn } from "@ringtide/sql";
 import type { QueryOptions } from "../api.ts";
-import { propagatesNull, TAKES_NULL } from "../expressions/nulls.ts";
+import { propagatesNull, takesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import type {
@@ -65,7 +65,7 @@ function combinesMeasurements(expression: Expression, { matchedPaths }: Source):
   return (
     matchedPaths !== undefined &&
     seriesIn(expression).every(({ text }) => isMeasurementName(text)) &&
-    callsIn(expression).every((call) => !TAKES_NULL.includes(call.function))
+    !takesNull(expression)
   );
 }
 

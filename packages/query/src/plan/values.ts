@@ -78,6 +78,7 @@ function stagesOf(
     where,
     filtersMatches,
     testsDevices: columnLevelsOf(select) === undefined && testsEachDevice(written, rules),
+    hasLevels: columnLevelsOf(select) !== undefined && !rules.joinsDevices,
     having,
     decider: groupByRows?.decider,
     held,

@@ -99,7 +99,7 @@ export function singleTime(condition: Expression | undefined): TimeExpression | 
 /** Replaces the outermost expressions in a part of a syntax tree, whichever clauses they belong to. */
 export function mapExpressions<Tree>(tree: Tree, map: (expression: Expression) => Expression): Tree {
   if (Array.isArray(tree)) return tree.map((part: unknown) => mapExpressions(part, map)) as Tree;
-  if (typeof tree !== "object" || tree === null || tree instanceof Set) return tree;
+  if (typeof tree !== "object" || tree === null || tree instanceof Set || tree instanceof Map) return tree;
   // A continuous query recognizes RANGE_OF_RUN by its identity.
   if ("kind" in tree && tree.kind === "now") return tree;
   if ("kind" in tree && (tree.kind === "series" || tree.kind === "call")) return map(tree as Expression) as Tree;

@@ -1,6 +1,6 @@
 /*
- * `coalesce` and the argument of an aggregate over held values combine the series of each device, even if it lacks some of
- * them, and even if they are full paths.
+ * `coalesce`, the argument of an aggregate over held values, and one by level that takes nulls combine the series of each
+ * device, even if it lacks some of them, and even if they are full paths.
  */
 
 import { hasWildcard } from "@ringtide/common";

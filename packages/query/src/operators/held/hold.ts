@@ -5,7 +5,7 @@ import type { QueryPacer } from "../../budget.ts";
 import { splitLastNode } from "../../expressions/held.ts";
 import { hasSeveralMatches } from "../../expressions/matches.ts";
 import { doublesOf } from "../../functions/numbers.ts";
-import { isMeter, LENGTH_ITEM, POINT_ITEM, POINTS_OF_HELD_ITEM } from "../../held-model.ts";
+import { INTERVAL_ITEM, isMeter, LENGTH_ITEM, POINT_ITEM, POINTS_OF_HELD_ITEM } from "../../held-model.ts";
 import type { HoldStep, RowColumn, Rows } from "../../model.ts";
 import { mapKeepingEmpty, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
 import { valuesOfSet } from "../../set-batch.ts";
@@ -17,8 +17,8 @@ import { type HeldBatch, HeldRows, heldType } from "./held-rows.ts";
 import { INSERTED } from "./timeline.ts";
 
 /**
- * Keeps the positions of the columns, and appends those of POINTS_OF_HELD_ITEM, LENGTH_ITEM and POINT_ITEM. `readLater` is
- * undefined unless the columns are stored series.
+ * Keeps the positions of the columns, and appends those of POINTS_OF_HELD_ITEM, LENGTH_ITEM, POINT_ITEM and INTERVAL_ITEM.
+ * `readLater` is undefined unless the columns are stored series.
  */
 export function holdValues(
   rows: Rows,
@@ -34,8 +34,9 @@ export function holdValues(
   const columns = rows.columns.map(
     (column, at): RowColumn => ({ ...column, type: heldType(column.key, column.type, outputs[at]?.holding) }),
   );
+  const isShared = hasSeveralMatches(rows.columns);
   // The points tell which rows belong to which device.
-  for (const [input, column] of hasSeveralMatches(rows.columns) ? rows.columns.entries() : []) {
+  for (const [input, column] of isShared ? rows.columns.entries() : []) {
     if (outputs[input]?.holding === undefined) continue;
     columns[input] = { ...(columns[input] as RowColumn), pointsAt: columns.length };
     columns.push({ ...addedColumn(POINTS_OF_HELD_ITEM, column.type), match: column.match });
@@ -65,18 +66,27 @@ export function holdValues(
   );
   const meters = holdings.some(isMeter) ? new MeterColumns(meterColumns, timeline, budget) : undefined;
   const held = heldBatches(meters?.readAhead(rows.batches, readLater) ?? rows.batches, partitions, pacer);
-  const batches =
+  let batches =
     meters === undefined
       ? held
       : mapKeepingEmpty(held, (batch) => meters.fill(partitioned(batch), columnAt(batch, columns.length)));
-  return {
-    ...rows,
-    columns: [...columns, addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)],
-    batches:
-      lastPoint === undefined
-        ? batches
-        : mapKeepingEmpty(batches, (batch) => withoutLengthAt(lastPoint, partitioned(batch), columns.length)),
-  };
+  const added = [addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)];
+  if (isShared && timeline.hasIntervals) {
+    added.push(addedColumn(INTERVAL_ITEM, DataType.BOOLEAN));
+    batches = mapKeepingEmpty(batches, (batch) => withIntervalFlags(partitioned(batch), columns.length));
+  }
+  if (lastPoint !== undefined)
+    batches = mapKeepingEmpty(batches, (batch) => withoutLengthAt(lastPoint, partitioned(batch), columns.length));
+  return { ...rows, columns: [...columns, ...added], batches };
+}
+
+/** `place` is the position of the lengths among the columns. */
+function withIntervalFlags(batch: PartitionedBatch, place: number): PartitionedBatch {
+  if (batch.rows === 0) return batch;
+  const lengths = doublesOf(columnAt(batch, place));
+  const values = new Uint8Array(batch.rows);
+  for (let row = 0; row < values.length; row++) values[row] = (lengths[row] as number) > 0 ? 1 : 0;
+  return { ...batch, columns: [...batch.columns, { type: DataType.BOOLEAN, values, present: undefined }] };
 }
 
 /** `place` is the position of the lengths among the columns. */

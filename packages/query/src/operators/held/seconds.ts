@@ -11,8 +11,9 @@ import type { Rows, SecondsStep } from "../../model.ts";
 import { mapBatches, partitioned, withColumns } from "../../partitions.ts";
 import { intersectRanges } from "../../ranges.ts";
 import { type WindowGrid, windowsOrRange } from "../window-grid.ts";
+import { cellKeys } from "./rate-spans.ts";
 
-export function convertToSeconds(rows: Rows, { ticksPerSecond, range, windows }: SecondsStep): Rows {
+export function convertToSeconds(rows: Rows, { ticksPerSecond, range, windows, rateSpans }: SecondsStep): Rows {
   const grid = windowsOrRange(windows, range);
   const convert = (batch: ColumnBatch): ColumnBatch => {
     let lengths: Float64Array | undefined;
@@ -20,6 +21,10 @@ export function convertToSeconds(rows: Rows, { ticksPerSecond, range, windows }:
       const { aggregate } = rows.columns[at] ?? {};
       if (aggregate === "duration" || aggregate === "duration_if") return divide(column, () => ticksPerSecond);
       if (aggregate !== "rate") return column;
+      if (rateSpans !== undefined) {
+        const cells = cellKeys(rows.columns, partitioned(batch), at);
+        return divide(column, (row) => (rateSpans.get(cells[row] as string) ?? 0) / ticksPerSecond);
+      }
       lengths ??= windowLengths(batch, grid, range);
       return divide(column, (row) => (lengths?.[row] as number) / ticksPerSecond);
     });

@@ -174,16 +174,12 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
   const items = Array.from({ length: 1 + dice.below(3) }, () =>
     isAggregated ? terms.aggregate(isByLevel) : terms.rowItem(),
   );
-  // Without a range, `rate` divides by the time from the first point of any machine to the last.
-  if (holds && isAggregated && (hasWindows || range.length > 1) && dice.chance(0.3)) items.push("rate(@kwh)");
+  if (holds && isAggregated && dice.chance(0.3)) items.push("rate(@kwh)");
   if (dice.chance(0.1)) items.push(isAggregated ? "avg(@temp*@kw)" : "@temp*1.5+32");
   const selectsAll = dice.chance(0.05) && source.wildcard === "" && !source.from.endsWith("**");
   const hasTime = !isAggregated || hasWindows;
-  // A condition still holds at the instant of a maximum age, so these would see it if another machine has a point there.
-  const seesInstants = items.some((item) => /^(?:max|last)\(locf/.test(item));
-  const filter = seesInstants ? condition.map((text) => text.replaceAll(", 3ms)", ")")) : condition;
   const clauses = [
-    clause("WHERE ", [...range, ...filter], " AND "),
+    clause("WHERE ", [...range, ...condition], " AND "),
     clause("GROUP BY ", groups, ", "),
     clause("HAVING ", having, ""),
     clause("FILL", fill, ""),
@@ -229,6 +225,5 @@ export function devicesSql({ items, from, wildcard, clauses, isDescending, page 
   const order = isDescending ? " ORDER BY TIME DESC" : "";
   const limit = page === undefined ? "" : ` LIMIT ${page.limit} OFFSET ${page.offset}`;
   const sql = `SELECT ${items.join(", ")} FROM ${from}${clauses}${order}${limit}`;
-  // The lexer does not take a wildcard right after a multiplication.
-  return (wildcard === "" ? sql : sql.replaceAll(/(?<=\* )@[\w.]+/g, "($&)")).replaceAll("@", wildcard);
+  return sql.replaceAll("@", wildcard);
 }

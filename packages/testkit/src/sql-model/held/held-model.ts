@@ -130,7 +130,7 @@ export class HeldModel {
     if (item.aggregate === "increase" || item.aggregate === "rate") {
       const steps = machines.flatMap((machine) => this.#steps(machine, item, window));
       if (steps.length === 0 && intervals.length === 0) return null;
-      const divisor = item.aggregate === "rate" ? this.#rateSeconds(window) : 1;
+      const divisor = item.aggregate === "rate" ? this.#rateSeconds(machines, window) : 1;
       return divisor > 0 ? sum(steps) / divisor : null;
     }
     const duration = this.#area(intervals.map(({ ticks }) => ({ value: 1, ticks })));
@@ -218,10 +218,10 @@ export class HeldModel {
     );
   }
 
-  #rateSeconds(window: Span): number {
+  #rateSeconds(machines: readonly Machine[], window: Span): number {
     const { range, windows } = this.#query;
     if (windows !== undefined || range.from !== ALL_TIME.from) return this.#seconds(this.#elapsed(window, this.#end));
-    const points = this.machines.flatMap((machine) => machine.points.get("kwh") ?? []);
+    const points = machines.flatMap((machine) => machine.points.get("kwh") ?? []);
     const times = sortedTimes(points.map(({ time }) => time).filter((time) => contains(range, time)));
     return this.#seconds({ from: times[0] ?? 0n, to: times.at(-1) ?? 0n });
   }

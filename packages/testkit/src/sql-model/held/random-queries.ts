@@ -10,7 +10,6 @@ import {
   type Item,
   intersection,
   isHeldAggregate,
-  joinsMachines,
   LAYOUTS,
   type Layout,
   PLAIN_AGGREGATES,
@@ -211,9 +210,6 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
       range.from !== ALL_TIME.from && dice.chance(0.5)
         ? clockWindows(dice, plant, range)
         : explicitWindows(dice, plant);
-  // Values hold at the instant now, so a window that begins there would depend on the points of other machines.
-  const hasInstant = windows?.list.some(({ from }) => from === plant.now) === true;
-  if (hasInstant && joinsMachines(layout) && items.some(aggregatesLocf)) return randomHeldQuery(dice, plant);
   const hasTime = isRaw || windows !== undefined;
   // The rows of one time in a tag set have no defined order.
   const isOrdered = hasTime && !(isRaw && layout === "tag sets");
