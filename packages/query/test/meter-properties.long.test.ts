@@ -1,9 +1,11 @@
 /* The two properties of `consumption`, on generated counters with any sampling interval. */
 import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { hasAmbiguousReset } from "@ringtide/testkit/sql-model/held/ambiguous-resets";
 import {
   counterWithErrors,
   ERROR_NAMES,
   flawlessCounter,
+  LOAD_NAMES,
   type MeterHistory,
   samplingInterval,
 } from "@ringtide/testkit/sql-model/held/meter-histories";
@@ -37,32 +39,59 @@ function differences(counters: readonly MeterHistory[], rows: readonly number[][
   });
 }
 
-// Some correct readings are exactly those of a defect: one burst that makes up for yesterday's total is the end of a dip.
-// `maxShare` bounds the counters that have such a day.
-it.each([
-  { load: "steady", maxShare: 0.01 },
-  { load: "shifts", maxShare: 0.01 },
-  { load: "solar", maxShare: 0.01 },
-  { load: "rain", maxShare: 0.04 },
-  { load: "taps", maxShare: 0.05 },
-  { load: "standby", maxShare: 0.13 },
-])("consumption equals increase on counters without defects: $load", async ({ load, maxShare }) => {
+it.each(LOAD_NAMES)("consumption equals increase on counters without defects or resets: %s", async (load) => {
   const dice = new Dice(SEED);
-  const counters = Array.from({ length: COUNTERS }, () => flawlessCounter(dice, load, samplingInterval(dice)));
-  const different = differences(counters, await select("consumption(x), increase(x)", counters));
-  expect(different.length, `SEED=${SEED}\n${different.join("\n")}`).toBeLessThanOrEqual(maxShare * COUNTERS);
+  const counters = Array.from({ length: COUNTERS }, () =>
+    flawlessCounter(dice, load, samplingInterval(dice), Number.POSITIVE_INFINITY),
+  );
+  expect(differences(counters, await select("consumption(x), increase(x)", counters)), `SEED=${SEED}`).toEqual([]);
 });
 
-// Where several large errors are close together, the end of one can look like a reset.
-const MAX_SHARE_OF_LARGE_ERRORS = 0.03;
-const SMALL_ERRORS = ["a misread digit", "noise", "a frozen reading"];
+function resetCounters(seed: number, load: string): MeterHistory[] {
+  const dice = new Dice(seed);
+  return Array.from({ length: COUNTERS }, () =>
+    flawlessCounter(dice, load, samplingInterval(dice), dice.pick([1, 1, 1, 7])),
+  );
+}
+
+// Some resets have exactly the readings of a defect: one burst that makes up for yesterday's total is the end of a dip.
+// The seed is fixed, because `hasAmbiguousReset` only approximates how far the rules look.
+it.each(LOAD_NAMES)("consumption equals increase on counters whose resets are not ambiguous: %s", async (load) => {
+  const counters = resetCounters(1, load);
+  const rows = await select("consumption(x), increase(x)", counters);
+  const isClear = counters.map(({ values }) => !hasAmbiguousReset(values));
+  const clear = <T>(items: readonly T[]): T[] => items.filter((_, at) => isClear[at]);
+  expect(differences(clear(counters), clear(rows))).toEqual([]);
+  expect(clear(counters).length).toBeGreaterThan(COUNTERS / 2);
+  // Most ambiguous resets count too.
+  expect(differences(counters, rows).length).toBeLessThanOrEqual((load === "standby" ? 0.07 : 0.03) * COUNTERS);
+});
+
+it.each(LOAD_NAMES)("consumption equals increase unless it lists a defect: %s", async (load) => {
+  const counters = resetCounters(SEED, load);
+  const rows = await select("consumption(x), increase(x), count(meter_defect(x))", counters);
+  const unlisted = <T>(items: readonly T[]): T[] => items.filter((_, at) => rows[at]?.[2] === 0);
+  expect(differences(unlisted(counters), unlisted(rows)), `SEED=${SEED}`).toEqual([]);
+  expect(unlisted(counters).length).toBeGreaterThan(COUNTERS / 2);
+});
 
 it.each(ERROR_NAMES)("errors that end cancel out on counters without resets: %s", async (error) => {
   const dice = new Dice(SEED);
   const counters = Array.from({ length: COUNTERS }, () => counterWithErrors(dice, error, samplingInterval(dice), 1000));
-  const different = differences(counters, await select("consumption(x), last_value(x) - first_value(x)", counters));
-  const maxShare = SMALL_ERRORS.includes(error) ? 0 : MAX_SHARE_OF_LARGE_ERRORS;
-  expect(different.length, `SEED=${SEED}\n${different.join("\n")}`).toBeLessThanOrEqual(maxShare * COUNTERS);
+  const rows = await select("consumption(x), last_value(x) - first_value(x)", counters);
+  expect(differences(counters, rows), `SEED=${SEED}`).toEqual([]);
+});
+
+it("a digit that is misread by +1 for 12 readings cancels out, even on a new meter", async () => {
+  const times = Array.from({ length: 41 }, (_, at) => at);
+  const counters = [0, 0.1, 0.5, 1, 2, 5, 523].flatMap((start) =>
+    times.slice(1, -13).map((first) => ({
+      kind: `from ${start}, at reading ${first}`,
+      times,
+      values: times.map((at) => start + at / 40 + Number(at >= first && at < first + 12)),
+    })),
+  );
+  expect(differences(counters, await select("consumption(x), last_value(x) - first_value(x)", counters))).toEqual([]);
 });
 
 it.each([1, 12, 17, 65, 1024, 20_000])(

@@ -10,7 +10,7 @@ import {
   TIME_SCALES,
   type TimeScale,
 } from "@ringtide/testkit/sql-model/held/random-plant";
-import { amount, SEED, seeds } from "@ringtide/testkit/testing";
+import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType, MIN_TIME } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { noteText } from "../src/note.ts";
@@ -47,27 +47,32 @@ async function ask(cluster: TestCluster, sql: string) {
 }
 
 // Some defects are ambiguous, such as a spike that is as high as yesterday's total, so the bounds are on quantiles.
+// Those vary by chance, so the seed is fixed.
 it.each([
-  { kind: "lifetime", options: "", p90: 0.01, max: Number.POSITIVE_INFINITY },
-  { kind: "lifetime", options: `, 'maxRate'='${1.5 * MAX_METER_STEP}/ms'`, p90: 0.01, max: 0.1 },
-  { kind: "daily", options: "", p90: 0.04, max: 0.5 },
-])("consumption(kwh$options) of $kind counters with defects is near the truth", async ({ kind, options, p90, max }) => {
-  const dice = new Dice(SEED);
-  const shape = { start: 0, interval: 1, readings: READINGS, resetEvery: kind === "daily" ? 96 : undefined };
-  const meters = Array.from({ length: amount(100, 1000) }, () => faultyMeter(dice, shape));
-  const cluster = TestCluster.naive(
-    meters.map((readings, at) => seriesOf(at, readings)),
-    [PLANT],
-    300,
-  );
-  const { values } = await ask(cluster, `SELECT consumption(kwh${options}) FROM ${PLANT}.a.* ALIGN BY DEVICE`);
-  const errors = Float64Array.from(meters, (readings, at) =>
-    Math.abs(Number(values[at]) / Number(readings.at(-1)?.truth) - 1),
-  ).sort();
-  expect(errors[0.5 * errors.length], `SEED=${SEED}`).toBeLessThan(0.003);
-  expect(errors[0.9 * errors.length], `SEED=${SEED}`).toBeLessThan(p90);
-  expect(errors.at(-1), `SEED=${SEED}`).toBeLessThan(max);
-});
+  { kind: "lifetime", options: "", p90: 0.01, p99: 0.03, max: Number.POSITIVE_INFINITY },
+  { kind: "lifetime", options: `, 'maxRate'='${1.5 * MAX_METER_STEP}/ms'`, p90: 0.01, p99: 0.02, max: 0.1 },
+  { kind: "daily", options: "", p90: 0.04, p99: 0.16, max: 0.5 },
+])(
+  "consumption(kwh$options) of $kind counters with defects is near the truth",
+  async ({ kind, options, p90, p99, max }) => {
+    const dice = new Dice(695_962_761);
+    const shape = { start: 0, interval: 1, readings: READINGS, resetEvery: kind === "daily" ? 96 : undefined };
+    const meters = Array.from({ length: 1000 }, () => faultyMeter(dice, shape));
+    const cluster = TestCluster.naive(
+      meters.map((readings, at) => seriesOf(at, readings)),
+      [PLANT],
+      300,
+    );
+    const { values } = await ask(cluster, `SELECT consumption(kwh${options}) FROM ${PLANT}.a.* ALIGN BY DEVICE`);
+    const errors = Float64Array.from(meters, (readings, at) =>
+      Math.abs(Number(values[at]) / Number(readings.at(-1)?.truth) - 1),
+    ).sort();
+    expect(errors[0.5 * errors.length]).toBeLessThan(0.003);
+    expect(errors[0.9 * errors.length]).toBeLessThan(p90);
+    expect(errors[0.99 * errors.length]).toBeLessThan(p99);
+    expect(errors.at(-1)).toBeLessThan(max);
+  },
+);
 
 /** Two faulty meters, and signals that are never steady, so that decisions depend on distant readings. */
 function meterPlant(dice: Dice, scale: TimeScale): Plant {

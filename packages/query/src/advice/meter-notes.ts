@@ -6,7 +6,7 @@ import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { hintNote, type Note, plainNote, warningNote } from "../note.ts";
-import { DEFECTS } from "../operators/meters/rules.ts";
+import { DEFECTS } from "../operators/meters/defects.ts";
 import { timeRangeOf } from "../plan/range.ts";
 import { type FindingSummary, suggest } from "./hint-probes.ts";
 

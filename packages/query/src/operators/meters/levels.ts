@@ -14,9 +14,12 @@ export const MAX_SPIKE_LEVELS = 16;
 export const MAX_WRONG_LEVELS = 64;
 /** No rule looks across the middle of this many ordinary steps. */
 export const STEADY_STEPS = 2 * NEIGHBORS;
-/** No level that is further away affects a step. This adds up the reach of the rules for spikes, dips and steps. */
+/**
+ * No level that is further away affects a step. This adds up the reach of the stages: two for spikes, three for dips, and
+ * one for the step.
+ */
 export const REACH: number =
-  MAX_SPIKE_LEVELS + NEIGHBORS + 2 * MAX_WRONG_LEVELS + 3 * (NEARBY_LEVELS + 1) + STEADY_STEPS;
+  2 * (MAX_SPIKE_LEVELS + NEIGHBORS) + 5 * MAX_WRONG_LEVELS + 5 * (NEARBY_LEVELS + 1) + STEADY_STEPS;
 
 /** An ordinary step adds at most this fraction of the reading. */
 const ORDINARY_GROWTH = 0.05;
@@ -26,6 +29,11 @@ const LONG_OUTAGE_READINGS = 16_384;
 
 export function isOrdinaryStep(from: number, to: number): boolean {
   return to > from && to - from <= ORDINARY_GROWTH * Math.abs(from);
+}
+
+/** True if two readings are at most an ordinary step apart. */
+export function isClose(a: number, b: number): boolean {
+  return a === b || isOrdinaryStep(Math.min(a, b), Math.max(a, b));
 }
 
 /** True if the higher reading is more than twice the lower one. */
@@ -86,6 +94,13 @@ export class Levels {
     // The beginning of a long level may not have been read, so its length is estimated.
     if (this.isLong(from)) return LONG_READINGS * this.gap(from, to);
     return (this.firsts[to] as number) - (this.firsts[from] as number);
+  }
+
+  /** True if each level after `from` up to `to` is higher than the one before. */
+  isRising(from: number, to: number): boolean {
+    for (let level = from; level < to; level++)
+      if (!((this.values[level] as number) < (this.values[level + 1] as number))) return false;
+    return true;
   }
 
   gap(from: number, to: number): number {

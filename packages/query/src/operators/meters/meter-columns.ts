@@ -24,10 +24,10 @@ import { doublesOf } from "../../functions/numbers.ts";
 import type { TimelineSpec } from "../../held-model.ts";
 import { filterPartitions, type PartitionedBatch, partitioned, startOf } from "../../partitions.ts";
 import { later } from "../../ranges.ts";
+import { DEFECTS, INVALID } from "./defects.ts";
 import { meterBase, type Readings, readingsOf } from "./levels.ts";
 import { Meter, type MeterSink } from "./meter.ts";
 import { MeterReports, type ReportedSeries } from "./reports.ts";
-import { DEFECTS, INVALID } from "./rules.ts";
 
 interface MeterColumn {
   readonly input: number;

@@ -5,6 +5,7 @@
 
 import type { Holding } from "@ringtide/sql";
 import { lowerBound } from "@ringtide/tsfile";
+import { ACCEPTED, DROP, GAP, INVALID, JUMP } from "./defects.ts";
 import { DOUBTFUL_IF_ORDINARY, isDoubtfulStep, minDoubtfulStep, stepTo } from "./doubtful-steps.ts";
 import {
   isOrdinaryStep,
@@ -16,7 +17,7 @@ import {
   type Readings,
   STEADY_STEPS,
 } from "./levels.ts";
-import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
+import { MeterRules } from "./rules.ts";
 
 /** Receives a meter's results in time order. */
 export interface MeterSink {

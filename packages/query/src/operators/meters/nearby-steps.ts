@@ -1,29 +1,24 @@
 /* Measures how a meter counts around a suspicious change. The rules compare that change with these steps. */
 
-import { isFarApart, isOrdinaryStep, type Levels, NEARBY_LEVELS, NEIGHBORS } from "./levels.ts";
+import { ACCEPTED } from "./defects.ts";
+import { isClose, isFarApart, type Levels, NEARBY_LEVELS } from "./levels.ts";
 
-/** An amount is unusual, implausible, excessive or impossible if it exceeds this many times the nearby steps. */
+/** An amount is unusual, implausible or impossible if it exceeds this many times the nearby steps. */
 export const UNUSUAL = 3;
 export const IMPLAUSIBLE = 30;
-export const EXCESSIVE = 100;
 export const IMPOSSIBLE = 1000;
-/** This many increases show that a meter is counting. */
-export const COUNTING_STEPS = 5;
 
 export class NearbySteps {
   count = 0;
-  /** After `measureRise`: the meter is seen to count by steps that are tiny beside its reading. */
-  hasTinySteps = false;
   readonly #levels: Levels;
   readonly #marks: Uint8Array;
-  readonly #amounts = new Float64Array(2 * NEARBY_LEVELS);
-  readonly #gaps = new Float64Array(2 * NEARBY_LEVELS);
-  /** For `measure`: 1 for a step that is close to a decrease, and may therefore belong to another defect. */
-  readonly #isSuspect = new Uint8Array(2 * NEARBY_LEVELS);
-  readonly #sorted = new Float64Array(2 * NEARBY_LEVELS);
-  /** For `measureRise`: the evidence for a steady rise, minus that against it, and the number of tiny steps. */
-  #balance = 0;
-  #tinySteps = 0;
+  readonly #amounts = new Float64Array(2 * NEARBY_LEVELS + 1);
+  readonly #gaps = new Float64Array(this.#amounts.length);
+  /** 1 for a step that more than doubles the reading. */
+  readonly #doubles = new Uint8Array(this.#amounts.length);
+  readonly #sorted = new Float64Array(this.#amounts.length);
+  /** The median time of a step. */
+  #interval = 0;
   #first = 0;
   #last = 0;
 
@@ -38,21 +33,22 @@ export class NearbySteps {
     this.#last = last;
   }
 
-  /** The median amount, or 0 without steps. */
-  median(): number {
-    return this.#medianOf(this.#amounts);
+  /** Returns the most that the measured steps count in this time, or in their usual interval if that is longer. */
+  most(ticks: number): number {
+    const interval = this.#interval;
+    let most = 0;
+    for (let at = 0; at < this.count; at++) {
+      const scale = Math.max(ticks, interval) / Math.max(this.#gaps[at] as number, interval);
+      most = Math.max(most, scale * (this.#amounts[at] as number));
+    }
+    return most;
   }
 
-  /** Returns the most that the meter is seen to count in this time. */
-  most(ticks: number): number {
-    if (this.count === 0) return 0;
-    const median = this.median();
-    let most = median;
-    for (let at = 0; at < this.count; at++)
-      most = Math.max(most, (this.#amounts[at] as number) * (ticks / (this.#gaps[at] as number)));
-    // An excessive step is another defect.
-    const limit = EXCESSIVE * median;
-    return most <= limit ? most : Math.min(most, limit * Math.max(1, ticks / this.#medianOf(this.#gaps)));
+  /** Measures and returns the largest step, unless it dwarfs the usual ones like a defect that has not been found. */
+  largest(from: number, to: number, ticks: number): number {
+    const limit = IMPOSSIBLE * this.usual(from, to, ACCEPTED, ticks);
+    this.measure(from, to, ACCEPTED);
+    return Math.min(limit, this.most(ticks));
   }
 
   /** Measures the increases up to the level `from` and from the level `to` on. It skips marks below `minMark`. */
@@ -60,87 +56,88 @@ export class NearbySteps {
     this.count = 0;
     this.#addIncreases(Math.max(this.#first, from - NEARBY_LEVELS), from, minMark);
     this.#addIncreases(to, Math.min(this.#last, to + NEARBY_LEVELS), minMark);
-    let suspects = 0;
-    for (let at = 0; at < this.count; at++) suspects += this.#isSuspect[at] as number;
-    // A counter that is read only a few times between resets has no other steps.
-    if (2 * suspects > this.count) return;
-    const { count } = this;
-    this.count = 0;
-    for (let at = 0; at < count; at++)
-      if (this.#isSuspect[at] === 0) this.#add(this.#amounts[at] as number, this.#gaps[at] as number);
+    this.#interval = this.#medianOf(this.#gaps);
+    // Such a step is probably a jump.
+    const limit = IMPOSSIBLE * this.#medianOf(this.#amounts);
+    this.#keep((at) => this.#doubles[at] === 0 || (this.#amounts[at] as number) <= limit);
+  }
+
+  /** Like `measure` and `most`, but only for the steps up to the median, which other defects are unlikely to have made. */
+  usual(from: number, to: number, minMark: number, ticks: number): number {
+    if (!this.#measureOldMeter(from, to)) {
+      this.measure(from, to, minMark);
+      const median = this.#medianOf(this.#amounts);
+      this.#keep((at) => (this.#amounts[at] as number) <= median);
+    }
+    return this.most(ticks);
   }
 
   /**
-   * Returns true if most nearby readings rise steadily through the levels `from` and `to`, as those of a counter that is
-   * never reset do. It then has measured the steps of that rise, which leave out other defects however frequent they are.
+   * Defects may outnumber the steps, but the correct readings of an old meter are still easy to find: they are close
+   * together, never fall, and repeat or make tiny steps. Returns false if the readings around `from` are not like that.
    */
-  measureRise(from: number, to: number, minMark: number): boolean {
-    const before = this.#levels.values[from] as number;
-    const after = this.#levels.values[to] as number;
-    this.hasTinySteps = false;
-    // A part counter that is reset after each part alternates between 0 and 1.
-    if (before <= 1 || isFarApart(before, after)) return false;
-    const isClose = before === after || isOrdinaryStep(before, after);
+  #measureOldMeter(from: number, to: number): boolean {
+    const { values } = this.#levels;
+    const reading = values[from] as number;
+    const isIdle = (this.#levels.counts[from] as number) > 1 && reading > IMPLAUSIBLE && !this.#mayBeCycle(from, to);
+    const last = Math.min(this.#last, to + NEARBY_LEVELS);
+    let tinySteps = 0;
+    let previous = -1;
     this.count = 0;
-    this.#balance = Number(isClose);
-    this.#tinySteps = 0;
-    this.#addRise(Math.max(this.#first, from - NEARBY_LEVELS), from, 1, minMark);
-    this.#addRise(Math.min(this.#last, to + NEARBY_LEVELS), to, -1, minMark);
-    // A return that is this exact needs no other evidence.
-    const ratio = before / (after - before || 1);
-    this.hasTinySteps = ratio >= (this.#tinySteps >= COUNTING_STEPS ? IMPOSSIBLE : IMPOSSIBLE ** 2);
-    return this.#balance > 0 && (isClose || after - before <= UNUSUAL * this.most(this.#levels.gap(from, to)));
+    for (let level = Math.max(this.#first, from - NEARBY_LEVELS); level <= last; level++) {
+      if ((level > from && level < to) || !isClose(values[level] as number, reading)) continue;
+      if (previous >= 0) {
+        const step = (values[level] as number) - (values[previous] as number);
+        if (step < 0) return false;
+        if (step === 0 ? isIdle : IMPOSSIBLE * step < reading) tinySteps++;
+        this.#add(previous, level);
+      }
+      previous = level;
+    }
+    this.#interval = this.#medianOf(this.#gaps);
+    return tinySteps > 1;
+  }
+
+  /** A counter of equal cycles repeats its readings too, but it rises through those of the stretch or passes them twice. */
+  #mayBeCycle(from: number, to: number): boolean {
+    const { values } = this.#levels;
+    if ((values[to - 1] as number) > 0 && this.#levels.isRising(from + 1, to)) return true;
+    let hasHigher = false;
+    let hasLower = false;
+    for (let level = from + 1; level < to; level++) {
+      const value = values[level] as number;
+      hasHigher ||= value > (values[to] as number);
+      hasLower ||= value < (values[from] as number);
+    }
+    return hasHigher && hasLower;
   }
 
   #addIncreases(first: number, last: number, minMark: number): void {
     const { values } = this.#levels;
-    const start = this.count;
-    for (let level = first, previous = -1, trustedFrom = start; level <= last; level++) {
+    for (let level = first, previous = -1; level <= last; level++) {
       const value = values[level] as number;
       if ((this.#marks[level] as number) < minMark || value < 0) continue;
-      const step = previous < 0 ? 0 : value - (values[previous] as number);
-      if (step > 0) {
-        this.#isSuspect[this.count] = Number(this.count < trustedFrom);
-        this.#add(step, this.#levels.gap(previous, level));
-      } else if (step < 0) {
-        this.#isSuspect.fill(1, Math.max(start, this.count - UNUSUAL), this.count);
-        trustedFrom = this.count + UNUSUAL;
-      }
+      if (previous >= 0 && value > (values[previous] as number)) this.#add(previous, level);
       previous = level;
     }
   }
 
-  /** Follows the readings that approach the level `near` without turning back. `direction` is 1 forward in time. */
-  #addRise(far: number, near: number, direction: number, minMark: number): void {
-    const { values, counts } = this.#levels;
-    const target = values[near] as number;
-    let reached = target / 2 ** direction;
-    // The first readings may be wrong, so a large step counts only after one has been confirmed.
-    let isConfirmed = false;
-    for (let level = far, previous = -1; level !== near + direction; level += direction) {
-      if ((this.#marks[level] as number) < minMark) continue;
-      const value = values[level] as number;
-      const readings = Math.min(NEIGHBORS, counts[level] as number);
-      const step = direction * (value - reached);
-      if (step < 0 || direction * (target - value) < 0) {
-        // Repeated zeros are one outage.
-        this.#balance -= 2 * (value > 0 ? readings : 1);
-        continue;
-      }
-      const isClose = previous >= 0 && (step === 0 || isOrdinaryStep(value, value + step));
-      this.#balance += readings + Number(isClose && step > 0);
-      if (isClose && value > IMPOSSIBLE * (step || 1)) this.#tinySteps++;
-      if (step > 0 && (isClose || (isConfirmed && previous === level - direction)))
-        this.#add(step, this.#levels.gap(Math.min(previous, level), Math.max(previous, level)));
-      isConfirmed ||= isClose || readings > 1;
-      reached = value;
-      previous = level;
-    }
+  #add(from: number, to: number): void {
+    const before = this.#levels.values[from] as number;
+    const after = this.#levels.values[to] as number;
+    this.#amounts[this.count] = after - before;
+    this.#doubles[this.count] = Number(isFarApart(before, after));
+    this.#gaps[this.count++] = this.#levels.gap(from, to);
   }
 
-  #add(amount: number, gap: number): void {
-    this.#amounts[this.count] = amount;
-    this.#gaps[this.count++] = gap;
+  #keep(isKept: (at: number) => boolean): void {
+    let kept = 0;
+    for (let at = 0; at < this.count; at++) {
+      if (!isKept(at)) continue;
+      this.#amounts[kept] = this.#amounts[at] as number;
+      this.#gaps[kept++] = this.#gaps[at] as number;
+    }
+    this.count = kept;
   }
 
   #medianOf(numbers: Float64Array): number {
@@ -151,6 +148,6 @@ export class NearbySteps {
       for (; at > 0 && (sorted[at - 1] as number) > number; at--) sorted[at] = sorted[at - 1] as number;
       sorted[at] = number;
     }
-    return this.count === 0 ? 0 : (sorted[(this.count - 1) >> 1] as number);
+    return this.count === 0 ? 0 : (sorted[this.count >> 1] as number);
   }
 }

@@ -22,6 +22,8 @@ const LOADS: Readonly<Record<string, (dice: Dice) => (minute: number) => number>
     };
   },
   shifts: (dice) => (minute) => (minute % DAY >= 360 && minute % DAY < 1320 ? 4 + dice.next() : 0),
+  // Each day repeats the readings of the one before.
+  batches: () => (minute) => (minute % DAY >= 360 && minute % DAY < 1320 && minute % 480 >= 120 ? 5 : 0),
   rain: (dice) => bursts(dice, { meanPause: 900, meanLength: 90, idle: 0, rate: 0.03 }),
   taps: (dice) => bursts(dice, { meanPause: 120, meanLength: 4, idle: 0, rate: 8 }),
   standby: (dice) => bursts(dice, { meanPause: 600, meanLength: 60, idle: 0.1, rate: 10 }),
@@ -46,21 +48,16 @@ function bursts(dice: Dice, { meanPause, meanLength, idle, rate }: Bursts): () =
 export const LOAD_NAMES: readonly string[] = Object.keys(LOADS);
 const RESOLUTION = 0.2;
 
-/** `period` is the number of minutes after which the counter returns to 0. */
-function sample(dice: Dice, load: string, interval: number, readings: number, period: number): MeterHistory {
+/** Yields a time and a reading without end. `period` is the number of minutes after which the counter returns to 0. */
+function* readingsOf(dice: Dice, load: string, interval: number, period: number): Generator<[number, number], never> {
   const amountIn = (LOADS[load] as (typeof LOADS)[string])(dice);
   const start = dice.below(DAY);
-  const times: number[] = [];
-  const values: number[] = [];
-  for (let minute = 0, counted = 0; times.length < readings; minute++) {
+  for (let minute = 0, counted = 0; ; minute++) {
     if (minute % period === 0) counted = 0;
-    if (minute >= start && (minute - start) % interval === 0) {
-      times.push(minute);
-      values.push(Math.floor(counted / RESOLUTION) * RESOLUTION);
-    }
+    if (minute >= start && (minute - start) % interval === 0)
+      yield [minute, Math.floor(counted / RESOLUTION) * RESOLUTION];
     counted += amountIn(minute);
   }
-  return { kind: `${load} every ${interval} min`, times, values };
 }
 
 /** Returns an interval between a minute and 12 hours. */
@@ -68,11 +65,16 @@ export function samplingInterval(dice: Dice): number {
   return dice.chance(0.5) ? dice.pick([1, 5, 15, 60, 180, 360, 720]) : Math.ceil(720 ** dice.next());
 }
 
-/** A counter without defects, which returns to 0 each day, each week or never. */
-export function flawlessCounter(dice: Dice, load: string, interval: number): MeterHistory {
-  const period = dice.pick([DAY, DAY, DAY, 7 * DAY, Number.POSITIVE_INFINITY]);
+/** A counter without defects, which returns to 0 after the given days. */
+export function flawlessCounter(dice: Dice, load: string, interval: number, resetDays: number): MeterHistory {
   const days = Math.min(dice.pick([10, 20]), 2 + interval);
-  return sample(dice, load, interval, Math.ceil((days * DAY) / interval), period);
+  const readings = readingsOf(dice, load, interval, resetDays * DAY);
+  const points = Array.from({ length: Math.ceil((days * DAY) / interval) }, () => readings.next().value);
+  return {
+    kind: `${load} every ${interval} min`,
+    times: points.map(([time]) => time),
+    values: points.map(([, value]) => value),
+  };
 }
 
 /** Returns the wrong reading for a true one. `first` is the true reading when the error began. */
@@ -115,28 +117,45 @@ const ERRORS: Readonly<Record<string, readonly [maxReadings: number, error: Read
 
 export const ERROR_NAMES: readonly string[] = Object.keys(ERRORS);
 const CORRECT_READINGS = 20;
+/** Errors under 5% cancel out however close they are. Larger ones need different correct readings between them. */
+const SMALL_ERRORS = ["noise", "a frozen reading"];
+/** On a newer meter, a large error can have the readings of a reset. */
+const MIN_AGE_IN_STEPS = 400;
 
 /** A counter that is never reset, with errors of up to `maxReadings`. Its first and last readings are correct. */
 export function counterWithErrors(dice: Dice, name: string, interval: number, maxReadings: number): MeterHistory {
   const [limit, error] = ERRORS[name] as (typeof ERRORS)[string];
-  const lengths = Array.from({ length: 1 + dice.below(3) }, () =>
-    Math.ceil(Math.min(limit, maxReadings) ** dice.next()),
-  );
-  const readings = lengths.reduce((sum, length) => sum + length + CORRECT_READINGS, CORRECT_READINGS);
-  const {
-    kind,
-    times,
-    values: counted,
-  } = sample(dice, dice.pick(LOAD_NAMES), interval, readings, Number.POSITIVE_INFINITY);
+  const isSmall = SMALL_ERRORS.includes(name);
+  const load = dice.pick(LOAD_NAMES);
+  const readings = readingsOf(dice, load, interval, Number.POSITIVE_INFINITY);
+  const times: number[] = [];
+  const counted: number[] = [];
+  const read = (count: number, countsRepeats: boolean): void => {
+    for (let left = count; left > 0; ) {
+      const [time, value] = readings.next().value;
+      if (countsRepeats || value !== counted.at(-1)) left--;
+      times.push(time);
+      counted.push(value);
+    }
+  };
+  const errors = Array.from({ length: 1 + dice.below(3) }, (_, number) => {
+    read(CORRECT_READINGS, isSmall || number === 0);
+    const first = times.length;
+    const length = Math.ceil(Math.min(limit, maxReadings) ** dice.next());
+    read(length, true);
+    return { first, length };
+  });
+  read(CORRECT_READINGS, true);
   // The meter has been running for between a month and ten years.
   const age = 30 * DAY * 120 ** dice.next();
-  const start = 100 + Math.round((age * (counted.at(-1) as number)) / (times.at(-1) as number));
+  const largestStep = counted.reduce((most, value, at) => Math.max(most, value - (counted[at - 1] ?? value)), 0);
+  const usual = (age * (counted.at(-1) as number)) / (times.at(-1) as number);
+  const start = 100 + Math.round(Math.max(usual, isSmall ? 0 : MIN_AGE_IN_STEPS * largestStep));
   const values = counted.map((value) => start + value);
-  let at = CORRECT_READINGS;
-  for (const length of lengths) {
-    const wrong = error(dice, values[at - 1] as number);
-    for (const end = at + length; at < end; at++) values[at] = wrong(values[at] as number);
-    at += CORRECT_READINGS;
+  for (const { first, length } of errors) {
+    const wrong = error(dice, values[first - 1] as number);
+    for (let at = first; at < first + length; at++) values[at] = wrong(values[at] as number);
   }
-  return { kind: `${kind}, with ${name} for ${lengths.join(", ")} readings`, times, values };
+  const lengths = errors.map(({ length }) => length).join(", ");
+  return { kind: `${load} every ${interval} min, with ${name} for ${lengths} readings`, times, values };
 }
