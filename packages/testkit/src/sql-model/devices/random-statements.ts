@@ -177,6 +177,8 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
   if (holds && isAggregated && dice.chance(0.3)) items.push("rate(@kwh)");
   if (dice.chance(0.1)) items.push(isAggregated ? "avg(@temp*@kw)" : "@temp*1.5+32");
   const selectsAll = dice.chance(0.05) && source.wildcard === "" && !source.from.endsWith("**");
+  // Spaces do not change the name of a column, and results are compared by name.
+  const distinct = [...new Map(items.map((item) => [item.replaceAll(" ", ""), item])).values()];
   const hasTime = !isAggregated || hasWindows;
   const clauses = [
     clause("WHERE ", [...range, ...condition], " AND "),
@@ -186,7 +188,7 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
   ];
   return {
     ...source,
-    items: selectsAll ? [isAggregated ? "count(*)" : "*"] : [...new Set(items)].map((item) => typed(item, source)),
+    items: selectsAll ? [isAggregated ? "count(*)" : "*"] : distinct.map((item) => typed(item, source)),
     clauses: clauses.join(""),
     isAggregated,
     isDescending: hasTime && dice.chance(0.2),

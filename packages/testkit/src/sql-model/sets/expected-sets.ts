@@ -246,6 +246,9 @@ function requireNoRoundedTie(rows: readonly AggregatedRow[], sign: 1 | -1): void
 }
 
 const ALL_TIME: Window = { label: 0n, start: -(2n ** 63n), stop: 2n ** 63n };
+/** The model lists every window back to the first point, which may be eras before the range. */
+const MAX_EARLIER_WINDOWS = 10_000n;
+const MONTH_TICKS = 30n * 86_400_000n;
 
 /** All sets have the same windows. Without a lower bound, GROUP BY time() starts at the first point of any set. */
 function windowsOfQuery(
@@ -258,6 +261,9 @@ function windowsOfQuery(
   if (groupBy !== undefined && isBefore === true) {
     const times = selected().flatMap(({ rows }) => rows[0]?.time ?? []);
     const oldest = times.sort((a, b) => (a < b ? -1 : 1))[0] ?? ALL_TIME.stop;
+    const { start = oldest } = windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside[0] ?? {};
+    const stepTicks = groupBy.step.ticks + BigInt(groupBy.step.months) * MONTH_TICKS;
+    if (start - oldest > MAX_EARLIER_WINDOWS * stepTicks) throw new Unspecified("the model would be too slow");
     return windowsOf(groupBy, zone, [oldest, ALL_TIME.start]).before.toReversed();
   }
   if (groupBy !== undefined) return windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside;
