@@ -82,6 +82,7 @@ export class NearbySteps {
     const isIdle = (this.#levels.counts[from] as number) > 1 && reading > IMPLAUSIBLE && !this.#mayBeCycle(from, to);
     const last = Math.min(this.#last, to + NEARBY_LEVELS);
     let tinySteps = 0;
+    let repeats = 0;
     let previous = -1;
     this.count = 0;
     for (let level = Math.max(this.#first, from - NEARBY_LEVELS); level <= last; level++) {
@@ -90,12 +91,13 @@ export class NearbySteps {
         const step = (values[level] as number) - (values[previous] as number);
         if (step < 0) return false;
         if (step === 0 ? isIdle : IMPOSSIBLE * step < reading) tinySteps++;
+        if (step === 0 && isIdle) repeats++;
         this.#add(previous, level);
       }
       previous = level;
     }
     this.#interval = this.#medianOf(this.#gaps);
-    return tinySteps > 1;
+    return tinySteps >= UNUSUAL || repeats > 1;
   }
 
   /** A counter of equal cycles repeats its readings too, but it rises through those of the stretch or passes them twice. */

@@ -237,7 +237,10 @@ export class WrongLevels {
   /** Without other steps, the one across the suspect shows how the meter counts. */
   #usualStep(from: number, to: number, minMark: number, ticks: number): number {
     const usual = this.#nearby.usual(from, to, minMark, ticks);
-    return this.#nearby.count > 0 ? usual : (this.#values[to] as number) - (this.#values[from] as number);
+    if (this.#nearby.count > 0) return usual;
+    const before = this.#values[from] as number;
+    // A counter that has only reached 1, such as one for parts or showers, may do so in one step.
+    return before <= 1 ? 1 : (this.#values[to] as number) - before;
   }
 
   /** True if the first positive reading below the level `from` is small, or else that level itself. */
