@@ -64,7 +64,9 @@ const CORRECTIONS: Readonly<Record<string, Correction>> = {
   },
   "a level has the devices that lack an operand": {
     changes: (select) =>
-      select.groupByLevels !== undefined && aggregatesOfNulls(select).some((call) => new Set(namesIn(call)).size > 1),
+      select.groupByLevels !== undefined &&
+      aggregatesOfNulls(select).length > 0 &&
+      new Set(callsOf(select).flatMap(namesIn)).size > 1,
   },
   "a counter does not decide which rows another aggregate sees": {
     changes: (select) =>

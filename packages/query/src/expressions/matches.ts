@@ -31,8 +31,7 @@ export function matcherOf(from: string, position: number, name: string): (series
   const own = nodesOfTarget(name);
   const all = [...nodesOf(from), ...own];
   const depthAt = (nodes: number) => depthFinder(all, all.length - own.length + nodes);
-  const wildcards = own.slice(0, -1).flatMap((node, at) => (isWildcard(node) ? [at + 1] : []));
-  const parts = [0, ...wildcards].map((nodes) => ({ key: own.slice(0, nodes).join("."), depthOf: depthAt(nodes) }));
+  const parts = partsOfName(own).map(({ key, nodes }) => ({ key, depthOf: depthAt(nodes) }));
   const parent = own.slice(0, -1);
   const parentDepthOf = matchesAnyDepth(own.at(-1)) ? depthAt(parent.length) : undefined;
   return (series) => {
@@ -47,6 +46,27 @@ export function matcherOf(from: string, position: number, name: string): (series
     }
     return match;
   };
+}
+
+/** Returns the keys that the match of a relative name has a path for, and how many of the name's nodes each covers. */
+function partsOfName(name: readonly string[]): readonly { readonly key: string; readonly nodes: number }[] {
+  const wildcards = name.slice(0, -1).flatMap((node, at) => (isWildcard(node) ? [at + 1] : []));
+  return [0, ...wildcards].map((nodes) => ({ key: name.slice(0, nodes).join("."), nodes }));
+}
+
+/** Returns the devices that a relative name means in the matches of other names, whether or not they exist. */
+export function devicesOfName(name: string, columns: readonly Matched[]): ReadonlyMap<string, Match> {
+  const own = nodesOfTarget(name);
+  const parts = partsOfName(own);
+  const keys = new Set([FROM_POSITION, ...parts.map(({ key }) => key)]);
+  const { key: lastKey = FROM_PATH, nodes = 0 } = parts.at(-1) ?? {};
+  const devices = new Map<string, Match>();
+  for (const { match } of columns) {
+    if (match === undefined || !parts.every(({ key }) => match.has(key))) continue;
+    const device = [match.get(lastKey), ...own.slice(nodes, -1)].join(".");
+    devices.set(device, new Map([...match].filter(([key]) => keys.has(key))));
+  }
+  return devices;
 }
 
 /** Returns a function for how many nodes of a matching path the first `count` nodes of the pattern take, at most. */

@@ -21,6 +21,25 @@ export function takesNull(expression: Expression): boolean {
   return callsIn(expression).some((call) => TAKES_NULL.includes(call.function));
 }
 
+/** True if the expression may have a value although all its series are null. */
+export function hasValueWithoutSeries(expression: Expression): boolean {
+  if (expression.kind !== "call") return expression.kind !== "series";
+  const known = expression.inputs.map(hasValueWithoutSeries);
+  switch (expression.function) {
+    case "and":
+    case "or":
+    case "coalesce":
+      return known.includes(true);
+    case "between":
+      return known[0] === true;
+    // Each condition precedes its result, and the result of ELSE comes last.
+    case "case":
+      return known.some((isKnown, at) => at % 2 === 0 && isKnown && known[at + 1] !== false);
+    default:
+      return TAKES_NULL.includes(expression.function) || !known.includes(false);
+  }
+}
+
 /** True if the predicate can hold only at timestamps where at least one of its series has a value. */
 export function needsSeries(predicate: Predicate): boolean {
   switch (predicate.kind) {

@@ -37,7 +37,7 @@ import {
 } from "./aggregate-columns.ts";
 import { type Combination, operandCombinations } from "./computed-columns.ts";
 import type { StepContext } from "./context.ts";
-import type { ReadColumn } from "./held/combinations.ts";
+import { lacksAllOperands, type ReadColumn } from "./held/combinations.ts";
 import { mergeAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
@@ -403,12 +403,7 @@ export function aggregateLevels(
   /** The first input of each result column. */
   const firstInputs = new Map<string, RowColumn>();
   for (const [item, aggregate] of items.entries()) {
-    const fullKeys = argumentsOf(aggregate, rows.columns).map(({ column }) => column.key);
-    const seen = new Set<string | undefined>();
-    for (const [at, { column, inputs, parameters }] of argumentsOf(aggregate, read).entries()) {
-      // Several paths of FROM may match the same series.
-      if (seen.has(fullKeys[at])) continue;
-      seen.add(fullKeys[at]);
+    for (const { column, inputs, parameters } of argumentsOfLevels(aggregate, rows.columns, read)) {
       const key = nameAtLevel(named, item, column.key);
       all.push({ series: asSeries(column, item), key, inputs, parameters });
       if (!firstInputs.has(`${item} ${key}`)) firstInputs.set(`${item} ${key}`, column);
@@ -435,6 +430,25 @@ export function aggregateLevels(
     return { ...column, source, match, name: `${called}(${key})` };
   };
   return { ...rows, columns: columns.map(withName), batches };
+}
+
+/** Yields the arguments that count. `renamed` has the same columns with their level names as keys. */
+function* argumentsOfLevels(
+  aggregate: AggregateOfComputed,
+  columns: readonly RowColumn[],
+  renamed: readonly RowColumn[],
+): Generator<Argument> {
+  const fullKeys = argumentsOf(aggregate, columns).map(({ column }) => column.key);
+  const all = argumentsOf(aggregate, renamed);
+  const withSeries = new Set(all.flatMap(({ column }) => (lacksAllOperands(column) ? [] : column.key)));
+  const seen = new Set<string | undefined>();
+  for (const [at, argument] of all.entries()) {
+    // Several paths of FROM may match the same series.
+    if (seen.has(fullKeys[at])) continue;
+    seen.add(fullKeys[at]);
+    // A device without any of the series joins a level that has them, but adds no column.
+    if (withSeries.has(argument.column.key)) yield argument;
+  }
 }
 
 function levelOfPath(path: string, levels: readonly number[]): string {

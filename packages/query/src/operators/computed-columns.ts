@@ -12,7 +12,7 @@ import { agreeingCombinations, combinationsOf, countCombinations } from "../expr
 import { followsFirstSeries, isSingleName } from "../expressions/held.ts";
 import { jointMatch, MatchIndex, matchKey, matchOfFrom } from "../expressions/matches.ts";
 import { nameOf } from "../expressions/name.ts";
-import { propagatesNull } from "../expressions/nulls.ts";
+import { hasValueWithoutSeries, propagatesNull } from "../expressions/nulls.ts";
 import { joinsRows, operandsIn, seesEmptyRows } from "../expressions/operands.ts";
 import { programOf } from "../expressions/program.ts";
 import { POINT_ITEM } from "../held-model.ts";
@@ -23,7 +23,13 @@ import type { Work } from "../work.ts";
 import { checkAlias } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 import { type ComputedMask, checkCondition, conditionsMask } from "./filter.ts";
-import { combinationsByDevice, missingColumn, type ReadColumn, withFirstSeries } from "./held/combinations.ts";
+import {
+  combinationsByDevice,
+  lacksAllOperands,
+  missingColumn,
+  type ReadColumn,
+  withFirstSeries,
+} from "./held/combinations.ts";
 import { MatchRows, onlyInRows, type RowKind } from "./match-rows.ts";
 import { windowEndsOf } from "./window-ends.ts";
 
@@ -112,12 +118,14 @@ function* plannedColumns(
   budget: MemoryBudget,
 ): Generator<PlannedColumn> {
   const ofItems = Map.groupBy(inputs, ({ item }) => item);
+  const read = new Set(items.flatMap(({ operands }, item) => (item === condition ? [] : operands)));
+  const selected = inputs.filter(({ item }) => read.has(item));
   const matchesOfItems: (readonly (Match | undefined)[])[] = [];
   for (const [number, item] of items.entries()) {
     if (number === condition) continue;
     const lists = item.operands.map((operand) => ofItems.get(operand) ?? []);
     const matches = item.followsItem === undefined ? undefined : matchesOfItems[item.followsItem];
-    const combinations = combinationsOfItem(item, lists, budget);
+    const combinations = combinationsOfItem(item, lists, budget, selected);
     const own = matches === undefined ? combinations : inEachMatch(combinations, matches, budget);
     matchesOfItems[number] = own.map(({ match }) => match);
     for (const combination of own) yield { ...combination, item: number };
@@ -159,10 +167,12 @@ function combinationsOfItem(
   item: ComputedItem,
   lists: readonly (readonly ReadColumn[])[],
   budget: MemoryBudget,
+  selected: readonly ReadColumn[] = [],
 ): readonly Combination[] {
   // One more than fit, so that they are refused.
   const maxCount = Math.floor(budget.maxBytes / COLUMN_BYTES) + 1;
-  const paired = deviceCombinations(item, lists) ?? (hasMatches(lists) ? combinationsWithinMatches(lists) : undefined);
+  const paired =
+    deviceCombinations(item, lists, selected) ?? (hasMatches(lists) ? combinationsWithinMatches(lists) : undefined);
   const some = paired?.take(maxCount).toArray();
   const count = some?.length ?? countCombinations(lists);
   checkAlias(item.alias, count);
@@ -220,17 +230,21 @@ function keepsIncompleteDevices(
   );
 }
 
-/** Returns undefined unless the item has several operands, and may lack some or is the argument of a held aggregate. */
+/** Returns undefined unless a device may lack operands of the item, or it is the argument of a held aggregate. */
 function deviceCombinations(
   item: ComputedItem,
   lists: readonly (readonly ReadColumn[])[],
+  selected: readonly ReadColumn[],
 ): IteratorObject<Combination> | undefined {
-  const { expression } = item;
-  const first = lists.length > 1 ? operandsIn(expression)[0] : undefined;
+  const { expression, allowsMissingOperands = false } = item;
+  const needsSeries = !allowsMissingOperands || !hasValueWithoutSeries(expression);
+  const first = lists.length > 1 || !needsSeries ? operandsIn(expression)[0] : undefined;
   if (first?.kind !== "series") return undefined;
   if (first.path.holding?.isPerDevice !== true && !keepsIncompleteDevices(item, lists)) return undefined;
-  const needsFirstOperand = item.allowsMissingOperands !== true && followsFirstSeries(expression);
-  const all = combinationsByDevice(seriesIn(expression), lists);
+  const needsFirstOperand = !allowsMissingOperands && followsFirstSeries(expression);
+  const all = combinationsByDevice(seriesIn(expression), lists, allowsMissingOperands ? selected : []).filter(
+    (operands) => !needsSeries || !lacksAllOperands({ operands }),
+  );
   return (needsFirstOperand ? withFirstSeries(all) : all).map((operands) => {
     return { operands, prefix: operands[0]?.prefix ?? 0, match: jointMatch(operands), needsFirstOperand };
   });

@@ -8,10 +8,14 @@ import type { PathText } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { agreeingCombinations } from "../../expressions/combinations.ts";
 import { splitLastNode } from "../../expressions/held.ts";
-import { jointMatch } from "../../expressions/matches.ts";
+import { devicesOfName, jointMatch } from "../../expressions/matches.ts";
 import type { RowColumn } from "../../model.ts";
+import { isFullPath } from "../../series.ts";
 
 export type ReadColumn = RowColumn & { readonly at: number };
+
+/** The item of a column that is not among the inputs. */
+const NO_ITEM = -1;
 
 /** The operands whose paths differ only in their last nodes, and their columns by device and measurement. */
 interface Siblings {
@@ -19,17 +23,22 @@ interface Siblings {
   readonly devices: Map<string, Map<string, ReadColumn[]>>;
 }
 
-/** `lists` has the columns of each path. A device that lacks a series gets a missing column for it. */
+/**
+ * `lists` has the columns of each path. A device that lacks a series gets a missing column for it. One that lacks all
+ * siblings gets those only if its match is among the `selected` columns.
+ */
 export function* combinationsByDevice(
   paths: readonly PathText[],
   lists: readonly (readonly ReadColumn[])[],
+  selected: readonly ReadColumn[],
 ): Generator<readonly ReadColumn[]> {
   const groups = Map.groupBy(paths.keys(), (at) => deviceOf(paths[at] as PathText, paths[at]?.text ?? ""));
-  const choices = Array.from(groups.values(), (operands) =>
-    Array.from(choicesOf(siblingsOf(operands, paths, lists), paths), (columns) => {
+  const choices = Array.from(groups.values(), (operands) => {
+    const siblings = siblingsOf(operands, paths, lists);
+    return [...choicesOf(siblings, paths), ...emptyChoicesOf(siblings, paths, selected)].map((columns) => {
       return { columns, match: jointMatch(Object.values(columns)) };
-    }),
-  );
+    });
+  });
   for (const chosen of agreeingCombinations(choices))
     yield Object.assign([], ...chosen.map(({ columns }) => columns)) as ReadColumn[];
 }
@@ -81,6 +90,28 @@ function* choicesOf({ operands, devices }: Siblings, paths: readonly PathText[])
     }
 }
 
+/** Yields a choice of missing columns for each device that the siblings' name means, but that has none of them. */
+function* emptyChoicesOf(
+  { operands, devices }: Siblings,
+  paths: readonly PathText[],
+  selected: readonly ReadColumn[],
+): Generator<ReadColumn[]> {
+  const { text } = paths[operands[0] as number] as PathText;
+  if (selected.length === 0 || isFullPath(text)) return;
+  for (const [device, match] of devicesOfName(text, selected)) {
+    if (devices.has(`${device}.`)) continue;
+    const choice: ReadColumn[] = [];
+    for (const operand of operands)
+      choice[operand] = { ...missingColumn(`${device}.${splitLastNode(paths[operand]?.text ?? "").name}`), match };
+    yield choice;
+  }
+}
+
+/** True if a computed column belongs to a device that has none of its series. */
+export function lacksAllOperands({ operands = [] }: Pick<RowColumn, "operands">): boolean {
+  return operands.length > 0 && operands.every(({ item, isMissing }) => isMissing === true && item === NO_ITEM);
+}
+
 export function missingColumn(key: string): ReadColumn {
-  return { name: key, key, type: DataType.DOUBLE, aggregate: undefined, item: -1, at: -1, isMissing: true };
+  return { name: key, key, type: DataType.DOUBLE, aggregate: undefined, item: NO_ITEM, at: -1, isMissing: true };
 }
