@@ -8,15 +8,20 @@
 const ROWS = 65536;
 const FRAME_VALUES = 1024;
 /** Vector loads and stores may touch this many bytes after the last value. */
-const SLACK = 16;
+const SLACK = 32;
+const FRAME_HEADER_BYTES = 8;
+/** A value takes at most 4 bytes, and its patch 6. */
+const MAX_FRAME_BYTES = FRAME_HEADER_BYTES + 10 * FRAME_VALUES;
+/** A value of this width lies within four bytes, wherever in a byte it begins. */
+const MAX_VECTOR_WIDTH = 25;
 
 /** 32-bit integers. */
 export const NUMBERS: usize = memory.data(4 * ROWS + SLACK);
 export const DOUBLES: usize = memory.data(8 * ROWS + SLACK);
 /** 64-bit integers. */
 export const LONGS: usize = memory.data(8 * ROWS + SLACK);
-/** Packed bits of one frame. */
-export const PACKED: usize = memory.data(4 * FRAME_VALUES + SLACK);
+/** The frames of a column, or the packed bits of one frame. */
+export const PACKED: usize = memory.data((ROWS / FRAME_VALUES) * MAX_FRAME_BYTES + SLACK);
 /** Positions of patched values, as u16. */
 export const POSITIONS: usize = memory.data(2 * ROWS + SLACK);
 /** The number of values that need each bit width. */
@@ -75,12 +80,16 @@ export function differentiate(count: i32): void {
     v128.store(at, i32x4.sub(v128.load(at, 4), v128.load(at)));
 }
 
-/** Undoes `differentiate`: replaces each number after `first` by the sum of all from `first` to it. */
-export function integrate(first: i32, count: i32): void {
-  let sum = 0;
-  for (let i = first; i < count; i++) {
-    sum += load<i32>(NUMBERS + (i << 2));
-    store<i32>(NUMBERS + (i << 2), sum);
+/** Undoes `differentiate`: replaces each number from `first` to before `end` by the sum of all from `first` to it. */
+function integrate(first: i32, end: i32): void {
+  const zero = i32x4.splat(0);
+  let carry = zero;
+  for (let at = NUMBERS + (first << 2), stop = NUMBERS + (end << 2); at < stop; at += 16) {
+    let sums = v128.load(at);
+    sums = i32x4.add(sums, v128.shuffle<i32>(zero, sums, 3, 4, 5, 6));
+    sums = i32x4.add(sums, v128.shuffle<i32>(zero, sums, 2, 3, 4, 5));
+    v128.store(at, i32x4.add(sums, carry));
+    carry = i32x4.add(carry, v128.shuffle<i32>(sums, sums, 3, 3, 3, 3));
   }
 }
 
@@ -153,14 +162,81 @@ export function pack(from: i32, count: i32, base: i32, width: i32): void {
   store<u32>(out, word as u32);
 }
 
-/** Undoes `pack`. */
-export function unpack(from: i32, count: i32, base: i32, width: i32): void {
-  const mask = ((1 as u64) << width) - 1;
-  let bit = 0;
-  for (let i = from; i < from + count; i++, bit += width) {
-    const value = (load<u64>(PACKED + (bit >> 3)) >> (bit & 7)) & mask;
-    store<i32>(NUMBERS + (i << 2), (value as i32) + base);
+/**
+ * Decodes the frames in PACKED (see src/encoding/frames.ts), whose headers must be valid. They hold the numbers from
+ * `order` to before `count`, as differences of that order; the numbers before them must be in NUMBERS. Only the numbers
+ * before `end` are decoded, and later ones may be overwritten. Returns false if a patch lies outside its frame.
+ */
+export function decodeFrames(order: i32, count: i32, end: i32): bool {
+  let at = PACKED;
+  for (let from = order; from < end; from += FRAME_VALUES) {
+    const size = min(FRAME_VALUES, count - from);
+    const width = load<u8>(at) as i32;
+    const patchBytes = load<u8>(at, 1) as i32;
+    const patches = load<u16>(at, 2) as i32;
+    const base = load<i32>(at, 4);
+    const out = NUMBERS + (from << 2);
+    at += FRAME_HEADER_BYTES;
+    if (width <= MAX_VECTOR_WIDTH) unpackVectors(at, out, min(size, end - from), base, width);
+    else unpackScalars(at, out, min(size, end - from), base, width);
+    at += (size * width + 7) >> 3;
+    if (!addPatches(at, out, size, patches, patchBytes, width)) return false;
+    at += patches * (2 + patchBytes);
   }
+  if (order === 2) integrate(1, end);
+  if (order >= 1) integrate(0, end);
+  return true;
+}
+
+/** For each lane, the indexes of the four bytes that begin with the byte of its bit. */
+function bytesAt(bits: v128): v128 {
+  return i32x4.add(i32x4.mul(i32x4.shr_u(bits, 3), i32x4.splat(0x01010101)), i32x4.splat(0x03020100));
+}
+
+/** For each lane, the factor that moves its bit to bit 7. WebAssembly cannot shift lanes by different distances. */
+function factorsOf(bits: v128): v128 {
+  const indexes = v128.or(v128.and(bits, i32x4.splat(7)), i32x4.splat(0x0f0f0f00));
+  return i8x16.swizzle(i32x4(0x10204080, 0x01020408, 0, 0), indexes);
+}
+
+/** Undoes `pack` for eight values at a time. They take `width` bytes, so all groups have the same layout. */
+function unpackVectors(bits: usize, out: usize, count: i32, base: i32, width: i32): void {
+  const lowBits = i32x4.mul(i32x4(0, 1, 2, 3), i32x4.splat(width));
+  const highBits = i32x4.add(lowBits, i32x4.splat((4 * width) & 7));
+  const highStart = (4 * width) >> 3;
+  const lowBytes = bytesAt(lowBits);
+  const highBytes = bytesAt(highBits);
+  const lowFactors = factorsOf(lowBits);
+  const highFactors = factorsOf(highBits);
+  const mask = i32x4.splat((1 << width) - 1);
+  const bases = i32x4.splat(base);
+  for (let from = bits, to = out, stop = out + (count << 2); to < stop; from += width, to += 32) {
+    const low = i32x4.mul(i8x16.swizzle(v128.load(from), lowBytes), lowFactors);
+    const high = i32x4.mul(i8x16.swizzle(v128.load(from + highStart), highBytes), highFactors);
+    v128.store(to, i32x4.add(v128.and(i32x4.shr_u(low, 7), mask), bases));
+    v128.store(to, i32x4.add(v128.and(i32x4.shr_u(high, 7), mask), bases), 16);
+  }
+}
+
+/** Undoes `pack` for any width. */
+function unpackScalars(bits: usize, out: usize, count: i32, base: i32, width: i32): void {
+  const mask = ((1 as u64) << width) - 1;
+  for (let i = 0, bit = 0; i < count; i++, bit += width) {
+    const value = (load<u64>(bits + (bit >> 3)) >> (bit & 7)) & mask;
+    store<i32>(out + (i << 2), (value as i32) + base);
+  }
+}
+
+/** Adds the patches at `at` to the frame of `size` numbers at `out`. Returns false if one lies outside it. */
+function addPatches(at: usize, out: usize, size: i32, patches: i32, patchBytes: i32, width: i32): bool {
+  const unusedBits = 32 - 8 * patchBytes;
+  for (let p = 0, patch = at + 2 * patches; p < patches; p++, patch += patchBytes) {
+    const i = load<u16>(at + 2 * p) as i32;
+    if (i >= size) return false;
+    const value = (load<i32>(patch) << unusedBits) >> unusedBits;
+    store<i32>(out + (i << 2), load<i32>(out + (i << 2)) + (value << width));
+  }
+  return true;
 }
 
 /**
@@ -180,7 +256,7 @@ export function divide(count: i32, power: f64): void {
   const powers = f64x2.splat(power);
   for (let i = 0; i < count; i += 2) {
     const numbers = f64x2.convert_low_i32x4_s(v128.load64_zero(NUMBERS + (i << 2)));
-    v128.store(DOUBLES + (i << 3), f64x2.div(numbers, powers));
+    v128.store(DOUBLES + (i << 3), power === 1 ? numbers : f64x2.div(numbers, powers));
   }
 }
 

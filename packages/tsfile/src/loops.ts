@@ -1,5 +1,5 @@
 import { MODULE } from "./generated/loops.ts";
-import { type Areas, type Loops, PlainLoops } from "./plain-loops.ts";
+import { type Areas, FRAME_HEADER_BYTES, FRAME_VALUES, type Loops, PlainLoops } from "./plain-loops.ts";
 import { MAX_BLOCK_ROWS } from "./types.ts";
 
 /*
@@ -31,8 +31,8 @@ declare const WebAssembly: {
   readonly Instance: new (module: object) => { readonly exports: unknown };
 };
 
-/** The maximum number of values in a frame. */
-export const FRAME_VALUES = 1024;
+/** A value takes at most 4 bytes, and its patch 6. The loops may read 8 bytes after the last frame. */
+const PACKED_BYTES = (MAX_BLOCK_ROWS / FRAME_VALUES) * (FRAME_HEADER_BYTES + 10 * FRAME_VALUES) + 8;
 const WIDTHS = 33;
 
 interface LoopsWithAreas {
@@ -48,7 +48,7 @@ function compiledLoops(): LoopsWithAreas {
     numbers: new Int32Array(buffer, compiled.NUMBERS.value, MAX_BLOCK_ROWS),
     doubles: new Float64Array(buffer, compiled.DOUBLES.value, MAX_BLOCK_ROWS),
     longs: new Int32Array(buffer, compiled.LONGS.value, 2 * MAX_BLOCK_ROWS),
-    packed: new Uint8Array(buffer, compiled.PACKED.value, 4 * FRAME_VALUES),
+    packed: new Uint8Array(buffer, compiled.PACKED.value, PACKED_BYTES),
     positions: new Uint16Array(buffer, compiled.POSITIONS.value, MAX_BLOCK_ROWS),
     histogram: new Int32Array(buffer, compiled.HISTOGRAM.value, WIDTHS),
     range: new Int32Array(buffer, compiled.RANGE.value, 2),
@@ -62,7 +62,7 @@ function plainLoops(): LoopsWithAreas {
     numbers: new Int32Array(MAX_BLOCK_ROWS),
     doubles: new Float64Array(MAX_BLOCK_ROWS),
     longs: new Int32Array(2 * MAX_BLOCK_ROWS),
-    packed: new Uint8Array(4 * FRAME_VALUES),
+    packed: new Uint8Array(PACKED_BYTES),
     positions: new Uint16Array(MAX_BLOCK_ROWS),
     histogram: new Int32Array(WIDTHS),
     range: new Int32Array(2),

@@ -1,3 +1,7 @@
+/** The maximum number of values in a frame. */
+export const FRAME_VALUES = 1024;
+export const FRAME_HEADER_BYTES = 8;
+
 /** The memory that the loops read and write. */
 export interface Areas {
   /** 32-bit integers. */
@@ -5,7 +9,7 @@ export interface Areas {
   readonly doubles: Float64Array;
   /** 64-bit integers, as pairs of words, low word first. */
   readonly longs: Int32Array;
-  /** The packed bits of one frame. */
+  /** The frames of a column, or the packed bits of one frame. */
   readonly packed: Uint8Array;
   readonly positions: Uint16Array;
   /** The number of values that need each bit width. */
@@ -20,13 +24,13 @@ export interface Areas {
 export interface Loops {
   findDigits(count: number, power: number, isFloat: boolean): number;
   differentiate(count: number): void;
-  integrate(first: number, count: number): void;
   widen(to: number, count: number): void;
   integrateLongs(first: number, count: number): void;
   countWidths(from: number, count: number, center: number): void;
   findRange(from: number, count: number): void;
   pack(from: number, count: number, base: number, width: number): void;
-  unpack(from: number, count: number, base: number, width: number): void;
+  /** Returns 1 for true, and 0 for false. */
+  decodeFrames(order: number, count: number, end: number): number;
   findOutliers(from: number, count: number, base: number, width: number): void;
   divide(count: number, power: number): void;
   summarize(count: number): void;
@@ -73,10 +77,10 @@ export class PlainLoops implements Loops {
     for (let i = 0; i < count - 1; i++) numbers[i] = (numbers[i + 1] as number) - (numbers[i] as number);
   }
 
-  integrate(first: number, count: number): void {
+  #integrate(first: number, end: number): void {
     const { numbers } = this.#areas;
     let sum = 0;
-    for (let i = first; i < count; i++) {
+    for (let i = first; i < end; i++) {
       sum = (sum + (numbers[i] as number)) | 0;
       numbers[i] = sum;
     }
@@ -145,16 +149,48 @@ export class PlainLoops implements Loops {
     if (bits > 0) this.#packed.setInt32(at, word, true);
   }
 
-  unpack(from: number, count: number, base: number, width: number): void {
+  decodeFrames(order: number, count: number, end: number): number {
+    const view = this.#packed;
+    let at = 0;
+    for (let from = order; from < end; from += FRAME_VALUES) {
+      const size = Math.min(FRAME_VALUES, count - from);
+      const width = view.getUint8(at);
+      const patchBytes = view.getUint8(at + 1);
+      const patches = view.getUint16(at + 2, true);
+      const base = view.getInt32(at + 4, true);
+      at += FRAME_HEADER_BYTES;
+      this.#unpack(at, from, Math.min(size, end - from), base, width);
+      at += (size * width + 7) >> 3;
+      if (!this.#addPatches(at, from, size, patches, patchBytes, width)) return 0;
+      at += patches * (2 + patchBytes);
+    }
+    if (order === 2) this.#integrate(1, end);
+    if (order >= 1) this.#integrate(0, end);
+    return 1;
+  }
+
+  #unpack(start: number, from: number, count: number, base: number, width: number): void {
     const { numbers } = this.#areas;
     const mask = maskOf(width);
     for (let i = from, bit = 0; i < from + count; i++, bit += width) {
-      const at = bit >>> 3;
+      const at = start + (bit >>> 3);
       const shift = bit & 7;
       const low = this.#packed.getUint32(at, true) >>> shift;
       const high = shift === 0 ? 0 : this.#packed.getUint8(at + 4) << (32 - shift);
       numbers[i] = ((low | high) & mask) + base;
     }
+  }
+
+  #addPatches(at: number, from: number, size: number, patches: number, patchBytes: number, width: number): boolean {
+    const { numbers } = this.#areas;
+    const unusedBits = 32 - 8 * patchBytes;
+    for (let p = 0, patch = at + 2 * patches; p < patches; p++, patch += patchBytes) {
+      const i = this.#packed.getUint16(at + 2 * p, true);
+      if (i >= size) return false;
+      const value = (this.#packed.getInt32(patch, true) << unusedBits) >> unusedBits;
+      numbers[from + i] = (numbers[from + i] as number) + (value << width);
+    }
+    return true;
   }
 
   findOutliers(from: number, count: number, base: number, width: number): void {

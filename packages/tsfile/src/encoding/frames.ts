@@ -1,4 +1,5 @@
-import { FRAME_VALUES, histogram, longs, loops, numbers, packed, positions, range } from "../loops.ts";
+import { histogram, longs, loops, numbers, packed, positions, range } from "../loops.ts";
+import { FRAME_HEADER_BYTES, FRAME_VALUES } from "../plain-loops.ts";
 import type { Sink, Source } from "./streams.ts";
 
 /*
@@ -16,14 +17,12 @@ function packBits(sink: Sink, from: number, count: number, base: number, width: 
   sink.raw(packed.subarray(0, packedBytes(count, width)));
 }
 
-/** Reads what packBits wrote into `numbers[from + i]`. Sums wrap around at 32 bits. */
-function unpackBits(source: Source, from: number, count: number, base: number, width: number): void {
-  if (width === 0) {
-    numbers.fill(base, from, from + count);
-    return;
-  }
-  packed.set(source.raw(packedBytes(count, width)));
-  loops.unpack(from, count, base, width);
+/** Reads what packBits wrote into the first `count` numbers, as a frame without base and patches. */
+function unpackBits(source: Source, count: number, width: number): void {
+  packed.fill(0, 0, FRAME_HEADER_BYTES);
+  packed[0] = width;
+  packed.set(source.raw(packedBytes(count, width)), FRAME_HEADER_BYTES);
+  loops.decodeFrames(0, count, count);
 }
 
 /*
@@ -34,7 +33,6 @@ function unpackBits(source: Source, from: number, count: number, base: number, w
  * All arithmetic is modulo 2^32, so all 32-bit values round-trip exactly.
  */
 
-const HEADER_BYTES = 8;
 const POSITION_BITS = 16;
 const SAMPLES = 31;
 
@@ -53,7 +51,7 @@ interface Packing {
 export function writeFrame(sink: Sink, from: number, count: number): void {
   const packing = choosePacking(from, count);
   const { base, width, patches, patchBytes } = packing;
-  const at = sink.reserve(HEADER_BYTES);
+  const at = sink.reserve(FRAME_HEADER_BYTES);
   sink.view.setUint8(at, width);
   sink.view.setUint8(at + 1, patchBytes);
   sink.view.setUint16(at + 2, patches, true);
@@ -148,31 +146,39 @@ function writePatches(sink: Sink, from: number, count: number, packing: Packing)
   }
 }
 
-/** Reads what writeFrame wrote into `numbers[from, from + count)`. */
-export function readFrame(source: Source, from: number, count: number): void {
-  const width = source.u8();
-  const patchBytes = source.u8();
-  const patches = source.u16();
-  const base = source.i32();
-  if (width > 32) throw source.malformed(`invalid width of ${width} bits`);
-  unpackBits(source, from, count, base, width);
-  if (patches === 0) return;
-  if ((patchBytes !== 1 && patchBytes !== 2 && patchBytes !== 4) || width === 32)
-    throw source.malformed(`invalid patches of ${patchBytes} bytes for a width of ${width} bits`);
-  let position = source.take(patches * (2 + patchBytes));
-  let patch = position + 2 * patches;
+/**
+ * Reads the frames of `numbers[order, count)`, which hold differences of that order, and sums them up. The numbers before
+ * them must be in place. It stops at the number before `end`.
+ */
+export function readFrames(source: Source, order: number, count: number, end: number): void {
+  const start = source.at;
+  for (let from = order; from < end; from += FRAME_VALUES) skipFrame(source, Math.min(FRAME_VALUES, count - from));
+  packed.set(source.bytes.subarray(start, source.at));
+  if (loops.decodeFrames(order, count, end) === 0) throw source.malformed("a patch lies outside its frame");
+}
+
+/** True if `readFrames` can read these frames of 64-bit integers. It does not advance the source. */
+export function areNarrowFrames(source: Source, order: number, count: number, end: number): boolean {
+  const start = source.at;
+  let from = order;
+  for (; from < end && !isWideFrame(source); from += FRAME_VALUES)
+    skipFrame(source, Math.min(FRAME_VALUES, count - from));
+  source.at = start;
+  return from >= end;
+}
+
+/** Validates the header of a frame of `count` values, and moves behind the frame. */
+function skipFrame(source: Source, count: number): void {
   const { view } = source;
-  for (let p = 0; p < patches; p++, position += 2, patch += patchBytes) {
-    const i = view.getUint16(position, true);
-    if (i >= count) throw source.malformed(`patch for value ${i} in a frame of only ${count} values`);
-    const value =
-      patchBytes === 1
-        ? view.getInt8(patch)
-        : patchBytes === 2
-          ? view.getInt16(patch, true)
-          : view.getInt32(patch, true);
-    numbers[from + i] = (numbers[from + i] as number) + (value << width);
-  }
+  const at = source.take(FRAME_HEADER_BYTES);
+  const width = view.getUint8(at);
+  const patchBytes = view.getUint8(at + 1);
+  const patches = view.getUint16(at + 2, true);
+  if (width > 32) throw source.malformed(`invalid width of ${width} bits`);
+  if (patches > 0 && ((patchBytes !== 1 && patchBytes !== 2 && patchBytes !== 4) || width === 32))
+    throw source.malformed(`invalid patches of ${patchBytes} bytes for a width of ${width} bits`);
+  if (patches > count) throw source.malformed(`${patches} patches in a frame of only ${count} values`);
+  source.take(packedBytes(count, width) + patches * (2 + patchBytes));
 }
 
 /*
@@ -297,11 +303,15 @@ function writeOffsets(
   }
 }
 
+function isWideFrame(source: Source): boolean {
+  if (source.end - source.at < 2) throw source.malformed("a frame is missing");
+  return source.view.getUint8(source.at + 1) === WIDE_FORM;
+}
+
 /** Reads what writeWideFrame wrote into `count` pairs of `longs`, beginning with pair `from`. */
 export function readWideFrame(source: Source, from: number, count: number): void {
-  if (source.end - source.at < 2) throw source.malformed("a frame is missing");
-  if (source.view.getUint8(source.at + 1) !== WIDE_FORM) {
-    readFrame(source, 0, count);
+  if (!isWideFrame(source)) {
+    readFrames(source, 0, count, count);
     loops.widen(from, count);
     return;
   }
@@ -311,9 +321,9 @@ export function readWideFrame(source: Source, from: number, count: number): void
   const baseLow = source.i32();
   const baseHigh = source.i32();
   if (width > 64) throw source.malformed(`invalid width of ${width} bits`);
-  unpackBits(source, 0, count, 0, Math.min(width, 32));
+  unpackBits(source, count, Math.min(width, 32));
   lows.set(numbers.subarray(0, count));
-  unpackBits(source, 0, count, 0, Math.max(width - 32, 0));
+  unpackBits(source, count, Math.max(width - 32, 0));
   highs.set(numbers.subarray(0, count));
   readPatches(source, patches, count);
   for (let i = 0; i < count; i++) {

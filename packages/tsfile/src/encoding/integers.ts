@@ -1,6 +1,7 @@
-import { FRAME_VALUES, longs, loops, numbers } from "../loops.ts";
+import { longs, loops, numbers } from "../loops.ts";
+import { FRAME_VALUES } from "../plain-loops.ts";
 import { MAX_BLOCK_ROWS } from "../types.ts";
-import { readFrame, readWideFrame, writeFrame, writeWideFrame } from "./frames.ts";
+import { areNarrowFrames, readFrames, readWideFrame, writeFrame, writeWideFrame } from "./frames.ts";
 import type { Sink, Source } from "./streams.ts";
 
 /*
@@ -92,16 +93,18 @@ function orderOf(values: Int32Array, count: number): Order {
   });
 }
 
-/** Reads what encodeInt32s wrote into the first `count` elements of `out`. */
-export function decodeInt32s(source: Source, out: Int32Array, count: number): void {
+function readOrder(source: Source, count: number): number {
   const order = source.u8();
   if (order > 2 || order > count) throw source.malformed(`invalid delta order ${order} for ${count} values`);
+  return order;
+}
+
+/** Reads what encodeInt32s wrote for `count` values into `out`. It stops at the value before `end`. */
+export function decodeInt32s(source: Source, out: Int32Array, count: number, end = count): void {
+  const order = readOrder(source, count);
   for (let i = 0; i < order; i++) numbers[i] = source.i32();
-  for (let from = order; from < count; from += FRAME_VALUES)
-    readFrame(source, from, Math.min(FRAME_VALUES, count - from));
-  if (order === 2) loops.integrate(1, count);
-  if (order >= 1) loops.integrate(0, count);
-  if (out !== numbers) out.set(numbers.subarray(0, count));
+  readFrames(source, order, count, end);
+  if (out !== numbers) out.set(numbers.subarray(0, end));
 }
 
 /*
@@ -150,14 +153,25 @@ function differentiate(pairs: Int32Array, count: number): void {
 
 /** Reads what encodeInt64s wrote into the first `count` pairs of `out`. */
 export function decodeInt64s(source: Source, out: Int32Array, count: number): void {
-  const order = source.u8();
-  if (order > 2 || order > count) throw source.malformed(`invalid delta order ${order} for ${count} values`);
+  const order = readOrder(source, count);
   for (let i = 0; i < 2 * order; i++) longs[i] = source.i32();
   for (let from = order; from < count; from += FRAME_VALUES)
     readWideFrame(source, from, Math.min(FRAME_VALUES, count - from));
   if (order === 2) loops.integrateLongs(1, count);
   if (order >= 1) loops.integrateLongs(0, count);
   out.set(longs.subarray(0, 2 * count));
+}
+
+/**
+ * Reads the low words of the values before `end`, of `count` that encodeInt64s wrote, into `numbers`. Returns false if
+ * a frame has the wide form.
+ */
+export function decodeLowWords(source: Source, count: number, end: number): boolean {
+  const order = readOrder(source, count);
+  for (let i = 0; i < order; i++) numbers[i] = source.view.getInt32(source.take(8), true);
+  if (!areNarrowFrames(source, order, count, end)) return false;
+  readFrames(source, order, count, end);
+  return true;
 }
 
 /** Converts integral doubles between −2^53 and 2^53 to pairs. */
