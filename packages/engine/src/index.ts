@@ -58,6 +58,7 @@ export { CACHED_LAST_DEVICES } from "./reading/reader.ts";
 export { TaskReader } from "./reading/tasks/task-reader.ts";
 export { ALL_TIMES } from "./reads.ts";
 export { oneRun } from "./scanning/run-collector.ts";
+export { devicesAt } from "./scans.ts";
 export { shownFormat } from "./schema/creations.ts";
 export {
   deviceKey,

@@ -26,14 +26,20 @@ export interface Runs {
 
 /** A read of many devices. Its callbacks identify a device by its position in `devices`. */
 export interface DevicesRequest {
-  /** A request that passes the same array again must have the same `seriesOf`. It then saves the schema lookups. */
-  readonly devices: readonly string[];
+  /** Their ids, or the paths of a few. A device that does not exist is empty. */
+  readonly devices: Uint32Array | readonly string[];
   readonly seriesOf: (device: number) => readonly ScannedSeries[];
   readonly range: TimeRange;
-  /** The time before which a device's points have expired, if it has a TTL. */
-  readonly floorOf?: ((path: string) => bigint | undefined) | undefined;
+  /** For the path of each TTL, the time before which points have expired. The nearest path applies to a device. */
+  readonly floors?: readonly { readonly path: string; readonly from: bigint }[] | undefined;
   readonly signal: AbortSignal;
   readonly blocks?: BlockCounts | undefined;
+}
+
+/** The devices at some positions of a request. */
+export function devicesAt({ devices }: DevicesRequest, positions: readonly number[]): DevicesRequest["devices"] {
+  if (devices instanceof Uint32Array) return Uint32Array.from(positions, (at) => devices[at] as number);
+  return positions.map((at) => devices[at] as string);
 }
 
 /** Says where the statistics of a block can replace its points. */

@@ -51,6 +51,15 @@ export interface DeviceFacts {
   readonly template: string | undefined;
 }
 
+/** Identifies a device and its list of series. Read it at once, because it may follow later changes. */
+export interface DeviceEntry {
+  /** The group never reuses it. */
+  readonly id: number;
+  /** Devices of one schema with the same kind have the same measurements and types. 0 promises nothing. */
+  readonly kind: number;
+  readonly aliasCount: number;
+}
+
 /** Selects the series that have a tag with this value. */
 export interface TagFilter {
   readonly key: string;
@@ -68,6 +77,8 @@ export interface SchemaView {
    * removed since then, or if that was more than some thousand devices ago.
    */
   grownSince(version: symbol): readonly string[] | undefined;
+  /** Like `grownSince`, but also lists the devices whose series were altered or removed. */
+  changedSince(version: symbol): readonly string[] | undefined;
   readonly seriesCount: number;
   readonly deviceCount: number;
   /** False when no series has an alias. */
@@ -79,6 +90,7 @@ export interface SchemaView {
   findByAlias(device: string, alias: string): Series | undefined;
   /** The series of a device in creation order. Empty when there is no such device. */
   ofDevice(device: string): readonly Series[];
+  device(path: string): DeviceEntry | undefined;
   /** Describes a device, or returns undefined if it does not exist. */
   factsOf(device: string): DeviceFacts | undefined;
   /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */

@@ -83,7 +83,7 @@ describe.each(["memory", "a pack"])("last rows in %s", (place) => {
 
   it("respect a deletion, a TTL and the end of the range", async () => {
     const host = await fleet();
-    expect(await compare(host, { floorOf: (device) => (device === FIRST ? 21n : 0n) })).toBe(DEVICES.length - 1);
+    expect(await compare(host, { floors: [{ path: FIRST, from: 21n }] })).toBe(DEVICES.length - 1);
     expect(await compare(host, { range: { from: 0n, to: 19n } })).toBe(0);
     host.apply({ kind: "deleteData", patterns: [`${FIRST}.b`], from: 20n, to: 20n });
     expect(await compare(host)).toBe(DEVICES.length - 1);

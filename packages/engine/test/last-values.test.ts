@@ -61,7 +61,9 @@ it("the cached last points of a pack obey later deletions and TTLs", async () =>
   const series = [{ measurement: "s", type: DataType.DOUBLE }];
   const request = { devices, seriesOf: () => series, range: ALWAYS, signal: new AbortController().signal };
   const lastTimes = async (floor?: bigint) =>
-    (await lastOf(host.engine, { ...request, floorOf: () => floor })).map(([point]) => point?.time);
+    (await lastOf(host.engine, { ...request, floors: floor === undefined ? [] : [{ path: "root", from: floor }] })).map(
+      ([point]) => point?.time,
+    );
   expect(await lastTimes()).toEqual([2n, 3n]);
   expect(await lastTimes(3n)).toEqual([undefined, 3n]);
   remove(host, 2, 2);

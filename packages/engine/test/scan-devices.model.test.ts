@@ -23,9 +23,12 @@ function randomRequest(random: SeededRandom, model: Model): DevicesRequest {
       return { measurement, type: model.type(device, measurement) as DataType };
     }),
   );
-  const floors = new Map(devices.filter(() => random.chance(30)).map((device) => [device, randomRange(random).from]));
+  const floors = Array.from(new Set(devices.filter(() => random.chance(30))), (device) => ({
+    path: `${device}!`,
+    from: randomRange(random).from,
+  }));
   const seriesOf = (at: number) => series[at] ?? [];
-  return { devices, seriesOf, range: randomRange(random), floorOf: (device) => floors.get(device), signal };
+  return { devices, seriesOf, range: randomRange(random), floors, signal };
 }
 
 /** The count, the first point and the last point of a series. */
@@ -49,9 +52,9 @@ async function compare(engine: Engine, model: Model, request: DevicesRequest): P
   const withRows = await scanned(engine, request);
   const withStatistics = await scanned(engine, { ...request, statistics: ANY_STATISTICS });
   const lasts = await lastOf(engine, request);
-  for (const [at, device] of request.devices.entries()) {
+  for (const [at, device] of (request.devices as readonly string[]).entries()) {
     const measurements = request.seriesOf(at).map(({ measurement }) => measurement);
-    const floor = request.floorOf?.(device) ?? request.range.from;
+    const floor = request.floors?.find(({ path }) => path === `${device}!`)?.from ?? request.range.from;
     const range = { ...request.range, ...(floor > request.range.from && { from: floor }) };
     expect(withRows[at]?.rows).toEqual(model.rows(device, measurements, range));
     const alone = scanDevice(engine, { device, measurements, range, descending: false, signal });

@@ -20,7 +20,7 @@ export async function scanned(
   request: ScanRequest,
   afterBatch?: () => Promise<void>,
 ): Promise<ScannedDevice[]> {
-  const found = request.devices.map((): ScannedDevice => ({ rows: [], stored: [], computed: [] }));
+  const found = Array.from(request.devices.keys(), (): ScannedDevice => ({ rows: [], stored: [], computed: [] }));
   for await (const batch of engine.scan(request)) {
     if (batch.kind === "statistics") for (const entry of batch.entries) found[entry.device]?.stored.push(entry);
     else
@@ -42,8 +42,11 @@ export async function scanned(
 
 /** The last points by device and series. It adds missing devices, so that the engine uses its search for fleets. */
 export async function lastOf(engine: EngineReader, request: DevicesRequest): Promise<Point[][]> {
-  const found = request.devices.map((): Point[] => []);
-  const devices = [...request.devices, ...new Array<string>(CACHED_LAST_DEVICES).fill("root.sg.missing")];
+  const found = Array.from(request.devices.keys(), (): Point[] => []);
+  const devices = [
+    ...(request.devices as readonly string[]),
+    ...new Array<string>(CACHED_LAST_DEVICES).fill("root.sg.missing"),
+  ];
   const seriesOf = (at: number) => (at < found.length ? request.seriesOf(at) : []);
   await engine.last(
     { ...request, devices, seriesOf },

@@ -8,7 +8,8 @@ it("lists the devices that grew since a version, until a series is altered or re
   const second = versions.current;
   versions.grew("b");
   expect([versions.grownSince(first), versions.grownSince(second)]).toEqual([["a", "b", "b"], ["b"]]);
-  versions.changed();
+  versions.altered("c");
+  expect(versions.changedSince(second)).toEqual(["b", "c"]);
   expect([versions.grownSince(second), versions.grownSince(versions.current)]).toEqual([undefined, []]);
 });
 

@@ -137,9 +137,9 @@ class Fleet {
   }
 
   /** By device and series. */
-  expected({ devices, seriesOf, range, floorOf }: ScanRequest, to = range.to): Point[][][] {
-    return devices.map((device, at) => {
-      const floor = floorOf?.(device) ?? MIN_TIME;
+  expected({ devices, seriesOf, range, floors }: ScanRequest, to = range.to): Point[][][] {
+    return (devices as readonly string[]).map((device, at) => {
+      const floor = floors?.find(({ path }) => path === `${device}!`)?.from ?? MIN_TIME;
       return seriesOf(at).map((one) =>
         this.pointsOf(device, one).filter(({ time }) => time >= floor && time >= range.from && time <= to),
       );
@@ -165,7 +165,7 @@ function randomRequest(dice: Dice, all: readonly string[]): ScanRequest {
     devices,
     seriesOf: (at) => series[at] ?? [],
     range,
-    floorOf: (device) => floors.get(device),
+    floors: Array.from(floors, ([device, from]) => ({ path: `${device}!`, from })),
     signal,
   };
   if (dice.chance(0.6))
@@ -185,7 +185,7 @@ class Result {
 
   constructor(request: ScanRequest) {
     this.#request = request;
-    this.#points = request.devices.map((_, at) => request.seriesOf(at).map(() => []));
+    this.#points = Array.from(request.devices.keys(), (at) => request.seriesOf(at).map(() => []));
   }
 
   /** Scans the devices at these positions of the request, under the names `devices`. */
@@ -266,7 +266,7 @@ class Result {
 
 async function checkReader(reader: EngineReader, fleet: Fleet, request: ScanRequest): Promise<void> {
   const result = new Result(request);
-  await result.read(reader, upTo(request.devices.length), request.devices);
+  await result.read(reader, upTo(request.devices.length), request.devices as readonly string[]);
   result.check(fleet.expected(request), reader.constructor.name);
   const expected = fleet.expected(request, MAX_TIME).map((all) => all.map((points) => points.slice(-1)));
   // The engine has another search for many devices.
@@ -274,7 +274,7 @@ async function checkReader(reader: EngineReader, fleet: Fleet, request: ScanRequ
     const devices = [...request.devices, ...upTo(missing).map(() => "root.f.none")];
     const lasts = expected.map((all) => all.map((): Point[] => []));
     await reader.last(
-      { ...request, devices },
+      { ...request, devices: devices as string[] },
       { point: (device, series, time, value) => lasts[device]?.[series]?.push({ time, value }) },
     );
     expect(lasts).toEqual(expected);

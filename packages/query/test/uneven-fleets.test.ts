@@ -12,7 +12,8 @@ function watch({ engines }: Engines): { cluster: TestCluster; scannedDevices: ()
   const readers = engines.map((engine) => new WatchedReader(engine));
   return {
     cluster: new TestCluster(readers, ["root.g"]),
-    scannedDevices: () => readers.flatMap(({ scans }) => scans).flatMap(({ devices }) => devices).length,
+    scannedDevices: () =>
+      readers.flatMap(({ scans }) => scans).reduce((count, { devices }) => count + devices.length, 0),
   };
 }
 

@@ -35,18 +35,18 @@ function change(devices: readonly string[]): void {
 /** Writes before each read, while it waits for the first time, and after each of its first batches. */
 class BusyReader extends WatchedReader {
   override async *scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
-    change(request.devices);
+    change(this.pathsOf(request));
     let batches = 0;
     for await (const batch of super.scan(request)) {
       yield batch;
-      if (batches++ < 2) change(request.devices);
+      if (batches++ < 2) change(this.pathsOf(request));
     }
   }
 
   override last(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
-    change(request.devices);
+    change(this.pathsOf(request));
     const reading = super.last(request, visitor);
-    change(request.devices);
+    change(this.pathsOf(request));
     return reading;
   }
 }

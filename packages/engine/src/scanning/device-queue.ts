@@ -89,20 +89,21 @@ export function captureDevice(
 ): CapturedDevice {
   const series = request.seriesOf(at);
   const ids = new Uint32Array(1 + series.length);
-  writeIds(replica.state.schema.device(request.devices[at] as string), series, ids, 0);
+  const { schema } = replica.state;
+  writeIds(schema.rowTargets.device(request.devices[at] as string | number), series, ids, 0);
   return captureState(replica, request, new CapturedDevice(at, series, ids, 0), copiesRows);
 }
 
 function captureState(
   { state, flushing }: ReadableReplica,
-  { devices, range, floorOf }: DevicesRequest,
+  { range, floors }: DevicesRequest,
   device: CapturedDevice,
   copiesRows: boolean,
 ): CapturedDevice {
   for (const memtable of flushing()) addSources(device, memtable, copiesRows);
   addSources(device, state.memtable, copiesRows);
   device.deletions = state.deletions.of(device.id);
-  const floor = floorOf?.(devices[device.at] as string);
+  const floor = floors?.[state.schema.table.ttlClasses(floors).of(device.id)]?.from;
   device.from = floor !== undefined && floor > range.from ? floor : range.from;
   return device;
 }
@@ -147,7 +148,7 @@ interface RequestIds {
  * Looking up a large fleet in the schema takes a quarter of a scan. A caller that repeats a query passes the same list
  * again, and an entry lives as long as that list.
  */
-const KNOWN_IDS = new WeakMap<readonly string[], RequestIds>();
+const KNOWN_IDS = new WeakMap<DevicesRequest["devices"], RequestIds>();
 
 /** Hands out the devices of a request in the order of the data files. */
 export class DeviceQueue {
@@ -236,7 +237,7 @@ async function lookUpIds(schema: Schema, { devices, seriesOf }: DevicesRequest, 
       pacedAt = end;
       if (pacer.isDue) await pacer.pace();
     }
-    const device = schema.device(devices[at] as string);
+    const device = schema.rowTargets.device(devices[at] as string | number);
     const series = seriesOf(at);
     starts[at] = end;
     end += 1 + series.length;

@@ -1,5 +1,6 @@
 import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
+import type { DeviceEntry } from "../series.ts";
 import { IdRange, seriesIdsOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
 import { devicePairsOf, fitsLimit, hasDevicePairs, withInherited } from "./device-pairs.ts";
@@ -38,7 +39,7 @@ interface Properties {
  *
  * Only `Schema` may call the methods that change series.
  */
-export class Device implements DeviceFacts {
+export class Device implements DeviceFacts, DeviceEntry {
   readonly id: number;
   readonly path: string;
   readonly slot: number;
@@ -75,6 +76,16 @@ export class Device implements DeviceFacts {
 
   get seriesCount(): number {
     return this.#count;
+  }
+
+  /** See `DeviceEntry`. */
+  get kind(): number {
+    return this.#layout.kinds[this.#count] as number;
+  }
+
+  /** Undefined unless the ids of its series are consecutive. */
+  get firstSeriesId(): number | undefined {
+    return typeof this.#ids === "number" ? this.#ids : undefined;
   }
 
   /** True once its last series was removed. */

@@ -19,7 +19,7 @@ export interface SharedFormat extends Format {
 const FEW_NAMES = 16;
 /** Approximate memory of a layout, and of a series in it without the characters of its name. */
 const LAYOUT_BYTES = 600;
-const COLUMN_BYTES = 100;
+const COLUMN_BYTES = 108;
 /** The pool of formats is cleared at this size. Some are then stored twice. */
 const MAX_FORMATS = 1024;
 
@@ -39,6 +39,8 @@ export class Layout {
   /** For each n: a hash of the first n series, and the number of devices that have exactly these. */
   readonly hashes: number[] = [0];
   readonly users: number[] = [0];
+  /** For each n: a number that only these first n series ever have in the schema. */
+  readonly kinds: number[] = [0];
   #positions: Map<string, number> | undefined;
   #sorted: readonly number[] | undefined;
   /** For each n: the `nameWeight` of the first n names. Undefined until a name is long. */
@@ -77,7 +79,7 @@ export class Layout {
     return isSameFormat(this.formats[position] as Format, format);
   }
 
-  push(name: string, format: SharedFormat, hash: number): void {
+  push(name: string, format: SharedFormat, hash: number, kind: number): void {
     if (format.template !== undefined && this.templateAt < 0) this.templateAt = this.names.length;
     this.#positions?.set(name, this.names.length);
     const weight = nameWeight(name);
@@ -87,6 +89,7 @@ export class Layout {
     this.formats.push(format);
     this.hashes.push(hash);
     this.users.push(0);
+    this.kinds.push(kind);
   }
 
   addUser(count: number): void {
@@ -102,6 +105,7 @@ export class Layout {
     this.formats = this.formats.slice(0, count);
     this.hashes.length = count + 1;
     this.users.length = count + 1;
+    this.kinds.length = count + 1;
     this.#nameWeights = this.#nameWeights?.slice(0, count + 1);
     if (this.templateAt >= count) this.templateAt = -1;
     this.#positions = undefined;
@@ -120,6 +124,7 @@ export class Layouts {
   #sizeBytes = 0;
   #nameWeight = 0;
   #widenedInt64s = 0;
+  #lastKind = 0;
 
   /** The count depends on how devices share layouts, but whether it is zero depends only on the series. */
   get hasWidenedInt64(): boolean {
@@ -175,7 +180,7 @@ export class Layouts {
   }
 
   #push(layout: Layout, name: string, format: SharedFormat, hash: number): void {
-    layout.push(name, format, hash);
+    layout.push(name, format, hash, ++this.#lastKind);
     this.#count(name, format, 1);
   }
 

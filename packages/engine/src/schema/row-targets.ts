@@ -1,24 +1,25 @@
 import type { RowLayout } from "@ringtide/tsfile";
 import type { Device } from "./device.ts";
+import type { DeviceTable } from "./device-table.ts";
 
 /** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
 export class RowTargets {
   readonly #devices: ReadonlyMap<string, Device>;
-  readonly #devicesById: ReadonlyMap<number, Device>;
+  readonly #table: DeviceTable;
   /** Devices refer to layouts by number, from 1 up, so that they do not keep them in memory. */
   readonly #numbers = new WeakMap<RowLayout, number>();
   #count = 0;
   #lastLayout: RowLayout | undefined;
   #lastNumber = 0;
 
-  constructor(devices: ReadonlyMap<string, Device>, devicesById: ReadonlyMap<number, Device>) {
+  constructor(devices: ReadonlyMap<string, Device>, table: DeviceTable) {
     this.#devices = devices;
-    this.#devicesById = devicesById;
+    this.#table = table;
   }
 
   /** Finds a device by its path or id. */
   device(name: string | number): Device | undefined {
-    return typeof name === "number" ? this.#devicesById.get(name) : this.#devices.get(name);
+    return typeof name === "number" ? this.#table.device(name) : this.#devices.get(name);
   }
 
   /** Returns the ids of the layout's series, or undefined unless all of them exist with matching types. */

@@ -4,6 +4,7 @@ import type { PropertyHistory } from "../property-history.ts";
 import type { SeriesIds } from "../sources/source.ts";
 import { Device } from "./device.ts";
 import { afterNode, DeviceOrder, inPathOrder } from "./device-order.ts";
+import { DeviceTable } from "./device-table.ts";
 import { Layouts } from "./layouts.ts";
 import { nameWeight } from "./name-sizes.ts";
 import { SharedPairs } from "./pairs.ts";
@@ -24,8 +25,8 @@ const MAX_SORTED = 50_000;
 export class Schema implements OwnSchema {
   readonly #strategy: SlotStrategy;
   readonly #devices = new Map<string, Device>();
-  readonly #devicesById = new Map<number, Device>();
-  readonly rowTargets = new RowTargets(this.#devices, this.#devicesById);
+  readonly table = new DeviceTable();
+  readonly rowTargets = new RowTargets(this.#devices, this.table);
   readonly #order = new DeviceOrder();
   readonly #layouts = new Layouts();
   readonly #pairs = new SharedPairs();
@@ -49,6 +50,10 @@ export class Schema implements OwnSchema {
 
   grownSince(version: symbol): readonly string[] | undefined {
     return this.#versions.grownSince(version);
+  }
+
+  changedSince(version: symbol): readonly string[] | undefined {
+    return this.#versions.changedSince(version);
   }
 
   get seriesCount(): number {
@@ -96,6 +101,14 @@ export class Schema implements OwnSchema {
     return this.#devices.get(path);
   }
 
+  /** An unknown path gets 0, which no device has. */
+  idsOf(devices: Uint32Array | readonly string[]): Uint32Array {
+    if (devices instanceof Uint32Array) return devices;
+    const ids = new Uint32Array(devices.length);
+    for (let at = 0; at < ids.length; at++) ids[at] = this.#devices.get(devices[at] as string)?.id ?? 0;
+    return ids;
+  }
+
   find(device: string, measurement: string): Series | undefined {
     return this.#devices.get(device)?.find(measurement);
   }
@@ -131,6 +144,7 @@ export class Schema implements OwnSchema {
     device.copySeries(model, this.#nextSeriesId);
     this.#nextSeriesId += device.seriesCount;
     this.#count(device, 1);
+    this.table.update(device);
     this.#versions.grew(path);
     return device;
   }
@@ -158,7 +172,7 @@ export class Schema implements OwnSchema {
     device.setProperties(position, this.#share(device, position, properties));
     this.#count(device, 1);
     this.#tags.removed(old?.tags);
-    this.#versions.changed();
+    this.#versions.altered(device.path);
   }
 
   /** Consumes a series id to mark the alteration, so that change ranges detect it the way they detect new series. */
@@ -175,7 +189,6 @@ export class Schema implements OwnSchema {
   #newDevice(id: number, path: string, isAligned: boolean): Device {
     const device = new Device(id, path, slotOf(path, this.#strategy), isAligned);
     this.#devices.set(path, device);
-    this.#devicesById.set(id, device);
     this.#order.add(device);
     return device;
   }
@@ -187,6 +200,7 @@ export class Schema implements OwnSchema {
     const properties = this.#share(device, position, series);
     if (properties !== undefined) device.setProperties(position, properties);
     this.#count(device, 1);
+    this.table.update(device);
     this.#versions.grew(device.path);
   }
 
@@ -223,7 +237,8 @@ export class Schema implements OwnSchema {
       if (properties[position] !== undefined) device.setProperties(position, properties[position]);
     }
     this.#count(device, 1);
-    this.#versions.changed();
+    this.table.update(device);
+    this.#versions.altered(device.path);
   }
 
   /** Removes series, and their device if it has no others. The device must have all of them. */
@@ -237,7 +252,6 @@ export class Schema implements OwnSchema {
     for (const { id, tags } of all) if (ids.has(id)) this.#tags.removed(tags);
     if (!device.isGone) return;
     this.#devices.delete(device.path);
-    this.#devicesById.delete(device.id);
     this.#order.removed();
   }
 

@@ -1,5 +1,12 @@
 import type { PathPattern } from "@ringtide/common";
-import { type DeviceFacts, matchAliases, type SchemaView, type Series, type TagFilter } from "@ringtide/engine";
+import {
+  type DeviceEntry,
+  type DeviceFacts,
+  matchAliases,
+  type SchemaView,
+  type Series,
+  type TagFilter,
+} from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
 
 /** Merges `others` into series that are in path order, without duplicates. */
@@ -38,6 +45,10 @@ export class AliasSchema implements SchemaView {
 
   grownSince(version: symbol): readonly string[] | undefined {
     return this.#schema.grownSince(version);
+  }
+
+  changedSince(version: symbol): readonly string[] | undefined {
+    return this.#schema.changedSince(version);
   }
 
   get seriesCount(): number {
@@ -84,6 +95,10 @@ export class AliasSchema implements SchemaView {
 
   ofDevice(device: string): readonly Series[] {
     return this.#schema.ofDevice(device);
+  }
+
+  device(path: string): DeviceEntry | undefined {
+    return this.#schema.device(path);
   }
 
   factsOf(device: string): DeviceFacts | undefined {

@@ -1,12 +1,4 @@
-import {
-  asRingtideError,
-  type Clock,
-  msText,
-  nearestTtlFinder,
-  type ReadMessage,
-  RingtideError,
-  yieldTurn,
-} from "@ringtide/common";
+import { asRingtideError, type Clock, msText, type ReadMessage, RingtideError, yieldTurn } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { decodeRanges } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
@@ -110,17 +102,16 @@ export async function* runFragment(
  */
 function fragmentReader(
   reader: EngineReader,
-  { expired, visible }: Fragment,
+  { expired: floors, visible }: Fragment,
   blocks: BlockCounts | undefined,
 ): ReplicaContext["reader"] {
-  const floorOf = expired.length === 0 ? undefined : nearestTtlFinder(expired.map(({ path, from }) => [path, from]));
   return {
     group: reader.group,
     schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),
-    scan: (request) => reader.scan({ ...request, floorOf, blocks }),
-    last: (request, visitor) => reader.last({ ...request, floorOf }, visitor),
+    scan: (request) => reader.scan({ ...request, floors, blocks }),
+    last: (request, visitor) => reader.last({ ...request, floors }, visitor),
     fileStarts: (range) => reader.fileStarts?.(range) ?? [],
-    split: (request, costs) => reader.split?.({ ...request, floorOf, blocks }, costs) ?? Promise.resolve(undefined),
+    split: (request, costs) => reader.split?.({ ...request, floors, blocks }, costs) ?? Promise.resolve(undefined),
   };
 }
 

@@ -19,6 +19,8 @@ import { chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
   readonly paths: readonly string[];
+  /** Undefined for devices that were found through their series. A scan then takes `paths`. */
+  readonly ids?: Uint32Array | undefined;
   readonly kinds: readonly DeviceKind[];
 }
 

@@ -1,5 +1,5 @@
 import { findPrefix, isPrefixPath, PathPattern, parentOf, splitPath } from "@ringtide/common";
-import type { DeviceFacts, SchemaView, Series, TagFilter } from "@ringtide/engine";
+import type { DeviceEntry, DeviceFacts, SchemaView, Series, TagFilter } from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
 
 const ALL = new PathPattern("root");
@@ -30,6 +30,11 @@ export class VisibleSchema implements SchemaView {
     return this.#schema.grownSince(version)?.filter((device) => this.ofDevice(device).length > 0);
   }
 
+  /** May list hidden devices, because a removed series no longer tells whether it was visible. */
+  changedSince(version: symbol): readonly string[] | undefined {
+    return this.#schema.changedSince(version);
+  }
+
   get seriesCount(): number {
     return Array.from(this.match(ALL, { prefix: true })).length;
   }
@@ -57,6 +62,13 @@ export class VisibleSchema implements SchemaView {
   /** Aliases resolve only if the whole device is visible. */
   findByAlias(device: string, alias: string): Series | undefined {
     return this.#has(device) ? this.#schema.findByAlias(device, alias) : undefined;
+  }
+
+  /** A device of which only some series are visible shares its kind with no other. */
+  device(path: string): DeviceEntry | undefined {
+    const entry = this.#schema.device(path);
+    if (entry === undefined || this.#has(path)) return entry;
+    return this.ofDevice(path).length === 0 ? undefined : { id: entry.id, kind: 0, aliasCount: 0 };
   }
 
   factsOf(device: string): DeviceFacts | undefined {

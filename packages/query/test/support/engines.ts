@@ -203,6 +203,15 @@ export class WatchedReader implements EngineReader {
     this.#engine = engine;
   }
 
+  /** The paths of a request's devices, which must exist. */
+  pathsOf({ devices }: DevicesRequest): readonly string[] {
+    if (!(devices instanceof Uint32Array)) return devices;
+    const paths = new Map(
+      Array.from(this.#engine.schema.devicePaths(), (path) => [this.schema.device(path)?.id, path]),
+    );
+    return Array.from(devices, (id) => paths.get(id) as string);
+  }
+
   scan(request: ScanRequest): ReturnType<Engine["scan"]> {
     this.scans.push(request);
     return this.#engine.scan(request);

@@ -1,5 +1,5 @@
 import type { GroupNumber, PathPattern } from "@ringtide/common";
-import { splitPath } from "@ringtide/common";
+import { nearestTtlFinder, splitPath } from "@ringtide/common";
 import type {
   DevicesRequest,
   EngineReader,
@@ -48,6 +48,8 @@ export class NaiveReader implements EngineReader {
   /** The streams that are still open. No query may leak one. */
   openStreams = 0;
   readonly #series: readonly (NaiveSeries & Series)[];
+  /** A device's id is its position plus 1. */
+  readonly #devices: readonly string[];
   readonly #batchRows: number;
   readonly #byPath: ReadonlyMap<string, NaiveSeries>;
 
@@ -70,9 +72,23 @@ export class NaiveReader implements EngineReader {
       .sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
     const all = this.#series;
     this.#byPath = new Map(all.map((one) => [pathOf(one), one]));
+    const byDevice = Map.groupBy(all, ({ device }) => device);
+    this.#devices = Array.from(byDevice.keys()).reverse();
+    const kinds = new Map<string, number>();
+    const entries = new Map(
+      this.#devices.map((device, at) => {
+        const own = byDevice.get(device) ?? [];
+        const key = JSON.stringify(own.map((one) => [one.measurement, seriesTypeOf(one)]));
+        kinds.set(key, kinds.get(key) ?? kinds.size + 1);
+        const aliasCount = own.filter(({ alias }) => alias !== undefined).length;
+        return [device, { id: at + 1, kind: kinds.get(key) ?? 0, aliasCount }];
+      }),
+    );
     this.schema = {
       version: Symbol(),
       grownSince: () => undefined,
+      changedSince: () => undefined,
+      device: (path) => entries.get(path),
       seriesCount: all.length,
       deviceCount: new Set(all.map((one) => one.device)).size,
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),
@@ -108,8 +124,8 @@ export class NaiveReader implements EngineReader {
     try {
       signal.throwIfAborted();
       const dice = new Dice(this.#series.length + 31 * devices.length + this.#batchRows);
-      const queues = devices
-        .flatMap((_, device) => this.#queuesOf(request, device, dice))
+      const queues = Array.from(devices.keys())
+        .flatMap((device) => this.#queuesOf(request, device, dice))
         .filter(({ length }) => length > 0);
       while (queues.length > 0) {
         signal.throwIfAborted();
@@ -152,9 +168,9 @@ export class NaiveReader implements EngineReader {
       }
   }
 
-  #pointsOf({ devices, seriesOf, range, floorOf }: DevicesRequest, at: number, to: bigint): Point[][] {
-    const device = devices[at] as string;
-    const floor = floorOf?.(device);
+  #pointsOf({ devices, seriesOf, range, floors = [] }: DevicesRequest, at: number, to: bigint): Point[][] {
+    const device = (devices instanceof Uint32Array ? this.#devices[(devices[at] as number) - 1] : devices[at]) ?? "";
+    const floor = nearestTtlFinder(floors.map(({ path, from }) => [path, from]))(device);
     const from = floor !== undefined && floor > range.from ? floor : range.from;
     return seriesOf(at).map(({ measurement, type }) => {
       const series = this.#byPath.get(pathOf({ device, measurement }));

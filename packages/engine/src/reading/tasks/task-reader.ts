@@ -57,7 +57,7 @@ export class TaskReader {
   async *scan(asked: ScanRequest): AsyncGenerator<ScanOutput> {
     const { range, order, limits } = this.#data;
     const request = { ...asked, range: intersect(asked.range, range), blocks: this.#blocks };
-    const sent = request.devices.map((name) => this.#deviceAt(Number(name)));
+    const sent = Array.from(request.devices as ArrayLike<string | number>, (name) => this.#deviceAt(Number(name)));
     const scanAlone = (device: CapturedDevice) =>
       scanOneDevice(device, this.#filesOf(sent[device.at] as SentDevice), request, limits, this.#pacer);
     if (order === "device" || sent.length === 1) {

@@ -1,6 +1,7 @@
 /* Reads the last point of each series before a time, however long ago it was written, and the margins of meters. */
 
 import type { ScanBatch, ScannedSeries, ScanRequest, TimeRange } from "@ringtide/engine";
+import { devicesAt } from "@ringtide/engine";
 import { columnAt, columnFromValues, type Value, valueAt } from "@ringtide/tsfile";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { type Readings, readingsOf } from "../../operators/meters/levels.ts";
@@ -105,7 +106,12 @@ async function findNearestPoints(
   const isSameList =
     all.length === request.devices.length &&
     all.every(({ device }, at) => device === at && singles[at] === request.seriesOf(device));
-  const devices = isSameList ? request.devices : all.map(({ device }) => request.devices[device] as string);
+  const devices = isSameList
+    ? request.devices
+    : devicesAt(
+        request,
+        all.map(({ device }) => device),
+      );
   const { descending } = request;
   const scan = async (range: TimeRange, maxRows: number | undefined, minRows: number): Promise<void> => {
     const isNeeded = (search: Search): boolean => search.rows >= minRows && isOpen(search);

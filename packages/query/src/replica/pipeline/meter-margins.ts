@@ -1,6 +1,7 @@
 /* Reads the readings of meters on both sides of a time range. */
 
 import type { ScanBatch, ScanRequest } from "@ringtide/engine";
+import { devicesAt } from "@ringtide/engine";
 import { commonType, DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { RawMeters } from "../../held-model.ts";
 import { meterBase, type PackedLevels } from "../../operators/meters/levels.ts";
@@ -91,7 +92,7 @@ function partOf(request: ScanRequest, devices: readonly number[]): ScanRequest {
   const { seriesOf, needsDevice } = request;
   return {
     ...request,
-    devices: devices.map((device) => request.devices[device] as string),
+    devices: devicesAt(request, devices),
     seriesOf: (at) => seriesOf(devices[at] as number),
     needsDevice: needsDevice && ((at) => needsDevice(devices[at] as number)),
   };

@@ -72,8 +72,9 @@ const ALL: readonly Mutation[] = [
   {
     name: "ids-not-restored",
     file: `${ENGINE}/schema/schema.ts`,
-    pattern: "    device.alteredAt = alteredAt;\n",
-    replacement: "    device.alteredAt = alteredAt;\n    this.#devicesById.delete(id);\n",
+    pattern: "    for (const one of series) this.#append(device, one.id, one);\n",
+    replacement:
+      "    for (const one of series) this.#append(device, one.id, one);\n    this.table.update(new Device(id, path, 0, false));\n",
     what: "a replica does not know the ids of the devices in its checkpoint or snapshot",
   },
   {
