@@ -3,11 +3,15 @@
 import { inPolicy, Pacer, PathPattern } from "@ringtide/common";
 import { findMatchingPatterns, PlainNames, parseWithCatalog } from "@ringtide/query";
 import {
+  type AmbiguousNames,
   findNamesInTurns,
   mayHaveAmbiguousNames,
   type ParsedStatement,
   type ParseOptions,
+  PreparedSelects,
   parseInTurns,
+  type SplitText,
+  splitText,
 } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
 import { lists } from "./access/needs.ts";
@@ -29,6 +33,7 @@ export class TypedStatements {
   readonly #queries: Queries;
   readonly #quotesKeywords: boolean;
   readonly #plainNames: PlainNames;
+  readonly #prepared = new PreparedSelects();
   /** Numbers the lookups that have no statement id, below the ids of clients. */
   #lastLookupId = 0;
 
@@ -42,13 +47,36 @@ export class TypedStatements {
 
   /** Without a request, lookups read at `mid`, so that they fail only if the statement would at any level. */
   parse(session: Session, sql: string, request: LookupLimits = { consistency: "mid" }): Promise<ParsedStatement> {
-    const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql);
-    return isAmbiguous ? this.#parseWithCatalog(session, sql, request) : this.#parseQuotes(session, sql);
+    const text = mayHaveAmbiguousQuotes(sql) ? undefined : splitText(`${session.dialect.name} ${session.zone}`, sql);
+    const prepared = text && this.#prepared.get(text);
+    return prepared === undefined ? this.#parseText(session, sql, text, request) : Promise.resolve(prepared);
   }
 
-  async #parseWithCatalog(session: Session, sql: string, request: LookupLimits): Promise<ParsedStatement> {
-    const names = await findNamesInTurns(sql, this.#options);
-    if (names === undefined) return await this.#parseQuotes(session, sql);
+  /** Only a statement with one reading is prepared, because the others depend on the user and on the series that exist. */
+  async #parseText(
+    session: Session,
+    sql: string,
+    text: SplitText | undefined,
+    request: LookupLimits,
+  ): Promise<ParsedStatement> {
+    const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql);
+    const names = isAmbiguous ? await findNamesInTurns(sql, this.#options) : undefined;
+    if (names !== undefined) return await this.#parseWithCatalog(session, sql, names, request);
+    if (text === undefined) return await this.#parseQuotes(session, sql);
+    return this.#prepared.parse(text, this.#optionsFor(session));
+  }
+
+  #optionsFor({ zone, dialect }: Session): ParseOptions {
+    const { precision } = this.#options;
+    return { precision, zone, syntax: dialect.syntax, quotesKeywords: this.#quotesKeywords, checksTimes: true };
+  }
+
+  async #parseWithCatalog(
+    session: Session,
+    sql: string,
+    names: AmbiguousNames,
+    request: LookupLimits,
+  ): Promise<ParsedStatement> {
     const limits: LookupLimits = names.use === "query" ? request : { ...request, consistency: "strong" };
     return await parseWithCatalog(sql, names, {
       parse: (text, seriesInQuotes) => this.#parseQuotes(session, text, seriesInQuotes),
@@ -60,15 +88,8 @@ export class TypedStatements {
   }
 
   #parseQuotes(session: Session, sql: string, seriesInQuotes?: readonly number[]): Promise<ParsedStatement> {
-    const { zone, dialect } = session;
-    const options: ParseOptions = {
-      precision: this.#options.precision,
-      zone,
-      syntax: dialect.syntax,
-      quotesKeywords: this.#quotesKeywords,
-      checksTimes: true,
-      seriesInQuotes,
-    };
+    const { dialect } = session;
+    const options: ParseOptions = { ...this.#optionsFor(session), seriesInQuotes };
     if (!mayHaveAmbiguousQuotes(sql)) return parseInTurns(sql, options, this.#options);
     return namesOrTexts(sql, {
       parse: (resolvesQuotedNames) => {

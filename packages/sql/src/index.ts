@@ -78,6 +78,14 @@ export { findNamesInTurns, findNamesToBytes, PARSE_STATEMENT, parseInTurns, pars
 export { oneLine } from "./one-line.ts";
 export { needsQuotedNames, parse, parseStored } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
+export { PreparedSelects } from "./prepared/prepared-selects.ts";
+export {
+  kindOfLiteral,
+  type Parameter,
+  type SplitText,
+  StatementCache,
+  splitText,
+} from "./prepared/statement-cache.ts";
 export { refusalAt, SpacedText, withNecessaryOperators } from "./spaced-text.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";

@@ -8,8 +8,10 @@ import {
   type Route,
 } from "@ringtide/http";
 import type { Caller, EndpointHost } from "@ringtide/session";
+import { splitText } from "@ringtide/sql";
 import { NamesCache } from "../names/index.ts";
 import { parseQuery } from "../syntax/parse.ts";
+import { PreparedQueries } from "../syntax/prepared.ts";
 import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
 import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
@@ -26,6 +28,7 @@ const MAX_WHOLE_BYTES = 128 * 1024;
 interface Shared {
   readonly host: EndpointHost;
   readonly names: NamesCache;
+  readonly prepared: PreparedQueries;
   readonly longQueries: Exclusive;
   readonly memory: ResponseMemory;
 }
@@ -35,6 +38,7 @@ export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const shared = {
     host,
     names: new NamesCache(host.clock),
+    prepared: new PreparedQueries(),
     longQueries: new Exclusive(),
     memory: new ResponseMemory(),
   };
@@ -68,13 +72,18 @@ export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
 }
 
 async function answer(
-  { host, names, longQueries, memory }: Shared,
+  { host, names, prepared, longQueries, memory }: Shared,
   request: HttpRequest,
   caller: Caller,
 ): Promise<HttpResponse> {
   const asked = readRequest(request, request.method === "POST" ? await formOf(request) : undefined);
-  const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
-  const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
+  const text = asked.parameters.size === 0 ? splitText("", asked.text) : undefined;
+  let statements = text && prepared.get(text);
+  if (statements === undefined) {
+    const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
+    statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
+    if (text !== undefined) prepared.add(text, statements);
+  }
   refuseWritesFromPages(request, statements);
   const hold = memory.account(caller.principal.name, request.signal);
   const writer = writerFor(asked, caller.node.cluster.record.precision, hold);

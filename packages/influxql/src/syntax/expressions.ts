@@ -197,7 +197,10 @@ function castAfter<Allowed extends Cast>(tokens: Tokens, allowed: readonly Allow
 export function literal(tokens: Tokens): Literal {
   if (!tokens.at("string", "integer", "number", "duration", "TRUE", "FALSE"))
     throw tokens.unexpected("identifier, string, number, bool");
-  const { kind, text, offset, length } = tokens.take();
+  return literalOf(tokens.take());
+}
+
+export function literalOf({ kind, text, offset, length }: Token): Literal {
   const place = { offset, length };
   if (kind === "string") return { kind, value: text, place };
   if (kind === "duration") return { kind, value: nanosecondsOf(text, offset), place };

@@ -586,6 +586,8 @@ export interface ParseOptions {
   readonly needsUniqueTimes?: boolean;
   /** Called with the offset of each string that is read as a text. */
   readonly onText?: (offset: number) => void;
+  /** Called with each time or tag value that is read from the literal at `place`. */
+  readonly onLiteral?: (use: "compared time" | "time" | "tag value", place: Place, value: object) => void;
   /** The offsets of the tokens in double quotes that name a series or column. Such a token is refused as a text. */
   readonly seriesInQuotes?: readonly number[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */

@@ -40,7 +40,7 @@ export function checkSpan(span: Operand, { needsUniqueTimes, precision, syntax =
   if (mistake !== undefined) refuse(span.place, mistake);
 }
 
-function checkSingle(operand: Operand, options: ParseOptions): void {
+export function checkSingle(operand: Operand, options: ParseOptions): void {
   const { place } = operand;
   if (operand.kind === "integer") checkNumericTime(operand.text, place, options);
   else if (operand.kind === "string" && operand.token.tokenType === SingleQuoted)

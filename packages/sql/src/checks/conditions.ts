@@ -19,7 +19,7 @@ import { Fault, lengthOf, Plus, Prefix } from "../grammar/tokens.ts";
 import { movedTime } from "../time/moved-time.ts";
 import { ticksOf } from "../time/times.ts";
 import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
-import { checkAfterDate, checkCompared, checkSpan } from "./compared-times.ts";
+import { checkAfterDate, checkCompared, checkSingle, checkSpan } from "./compared-times.ts";
 import { tagValueOf } from "./tag-conditions.ts";
 
 const SIGNS: Readonly<Record<string, Comparison>> = {
@@ -101,13 +101,20 @@ function conditionOf(call: Call, place: Place, inputs: readonly { readonly depth
 function simpleTest(name: FunctionName, subject: Operand, objects: readonly Operand[], options: ParseOptions): Call {
   const isTime = subject.kind === "series" && subject.isTime;
   const inputs: Expression[] = [isTime ? { kind: "time" } : { kind: "series", path: seriesOf(subject) }];
-  const constantOf = isTime
-    ? storedTimeOf
-    : subject.kind === "series" && subject.path.isTag
-      ? tagValueOf
-      : comparableOf;
-  for (const object of objects) inputs.push({ kind: "constant", value: constantOf(object, options) });
+  const isTag = subject.kind === "series" && subject.path.isTag === true;
+  const constantOf = isTime ? storedTimeOf : isTag ? tagValueOf : comparableOf;
+  for (const object of objects) {
+    const value = constantOf(object, options);
+    if (isTime || isTag) options.onLiteral?.(isTime ? "compared time" : "tag value", object.place, value);
+    inputs.push({ kind: "constant", value });
+  }
   return callOf(name, inputs);
+}
+
+/** Checks and reads a literal as a comparison with the time does. */
+export function timeComparedBy(literal: Operand, options: ParseOptions): TimeExpression {
+  if (options.checksTimes === true) checkSingle(literal, options);
+  return storedTimeOf(literal, options);
 }
 
 /** Truncates a date to the precision, as line protocol, MQTT and CSV imports do, so that it finds the point written with it. */

@@ -348,11 +348,14 @@ function checkDisableAlign({ items, clauses }: SelectParts, place: Place): void 
   if (other !== undefined) refuse(place, `DISABLE ALIGN cannot be combined with ${CLAUSE_NAMES[other.kind]}`);
 }
 
-function checkWindow({ start, end, interval, step }: GroupByTime, place: Place): void {
-  if (isZero(interval)) refuse(place, "the interval of GROUP BY is zero");
-  if (isZero(step)) refuse(place, "the step of GROUP BY is zero");
-  if (areComparable(start, end) && ticksOf(end) <= ticksOf(start))
-    refuse(place, "the range of GROUP BY ends before it begins, or is empty");
+function checkWindow(windows: GroupByTime, place: Place): void {
+  if (isZero(windows.interval)) refuse(place, "the interval of GROUP BY is zero");
+  if (isZero(windows.step)) refuse(place, "the step of GROUP BY is zero");
+  if (hasEmptyRange(windows)) refuse(place, "the range of GROUP BY ends before it begins, or is empty");
+}
+
+export function hasEmptyRange({ start, end }: GroupByTime): boolean {
+  return areComparable(start, end) && ticksOf(end) <= ticksOf(start);
 }
 
 function isZero(duration: Duration): boolean {

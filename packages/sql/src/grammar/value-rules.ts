@@ -87,7 +87,11 @@ export class ValueRules extends EmbeddedActionsParser {
 
   readonly time: ParserMethod<[], TimeExpression> = this.RULE("time", () => {
     const operand = this.SUBRULE(this.value);
-    return this.ACTION(() => timeOf(operand, this.options));
+    return this.ACTION(() => {
+      const time = timeOf(operand, this.options);
+      this.options.onLiteral?.("time", operand.place, time);
+      return time;
+    });
   });
 
   /** A count, such as that of LIMIT. `clause` goes into the error's `details`, so do not reword it. */
