@@ -9,6 +9,8 @@ import { ClientWait } from "./wait.ts";
 
 /** A large body is written in pieces, so that a slow reader can be told from a stalled one. */
 const PIECE_BYTES = 64 * 1024;
+/** A stream may stall for longer, so its pieces can be larger, which saves system calls. */
+const STREAM_PIECE_BYTES = 256 * 1024;
 const NOTHING_READ = "the client has read nothing";
 
 export function textResponse(status: number, text: string, headers?: HttpResponse["headers"]): HttpResponse {
@@ -93,9 +95,10 @@ export class ResponseWriter {
   }
 
   async #write(bytes: Uint8Array, limitMs: number): Promise<void> {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+    const pieceBytes = limitMs > STALL_MS ? STREAM_PIECE_BYTES : PIECE_BYTES;
+    for (let at = 0; at < bytes.length; at += pieceBytes) {
       // After an error the connection closes, which ends the wait.
-      this.#response.write(bytes.subarray(at, at + PIECE_BYTES), (error) => error ?? this.#wait.wake());
+      this.#response.write(bytes.subarray(at, at + pieceBytes), (error) => error ?? this.#wait.wake());
       await this.#wait.next(limitMs, NOTHING_READ);
     }
   }

@@ -43,7 +43,10 @@ export interface HttpResponse {
   readonly status: number;
   /** Names are in lower case. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error. */
+  /**
+   * An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error.
+   * It may overwrite a chunk once it is asked for the next one.
+   */
   readonly body?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
   /** Set for a request that was rejected because of overload. It replaces the default of `Retry-After`. */
   readonly retryAfterMs?: number | undefined;

@@ -130,3 +130,20 @@ it("replaces an idle connection at the open file limit without counting a refusa
   expect(budget.refusals).toBeUndefined();
   expect(JSON.stringify(lines)).toContain("closed an idle connection");
 });
+
+it.each(["identity", "gzip"])(
+  "has sent a chunk as %s before it asks for the next, which may overwrite it",
+  async (coding) => {
+    // Together they exceed the buffers of the socket.
+    const codes = Array.from({ length: 80 }, (_, at) => at);
+    const chunk = new Uint8Array(300_000);
+    async function* body(): AsyncGenerator<Uint8Array> {
+      for (const code of codes) yield chunk.fill(code);
+    }
+    const { url } = await serve({ routes: [route("/reused", () => ({ status: 200, body: body() }))] });
+    const response = await fetch(`${url}/reused`, { headers: { "accept-encoding": coding } });
+    expect(response.headers.get("content-encoding") ?? "identity").toBe(coding);
+    const expected = Buffer.concat(codes.map((code) => Buffer.alloc(chunk.length, code)));
+    expect(expected.equals(await response.bytes())).toBe(true);
+  },
+);

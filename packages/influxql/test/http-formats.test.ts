@@ -24,7 +24,7 @@ function piecesOf(writer: Writer, numbers: readonly (number | null)[], error?: s
   writer.beginStatement();
   writer.beginTable(TABLE);
   const pieces = Array.from(writer.write({ rows, times, columns, partitions: ["", "a,b"], ends: [1, rows] }), () =>
-    writer.take(),
+    writer.take().slice(),
   );
   writer.endTable(TABLE);
   if (error === undefined) writer.endStatement(["a warning"]);

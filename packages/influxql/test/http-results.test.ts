@@ -6,7 +6,7 @@ import { columnFromValues, SeriesType, timesFromBigints, type Value } from "@rin
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Table } from "../src/context.ts";
-import { indenter } from "../src/http/json-bytes.ts";
+import { indenter } from "../src/http/indenter.ts";
 import { ResultWriter } from "../src/http/results.ts";
 
 interface Style {
@@ -23,7 +23,7 @@ function print(tables: readonly Rows[], { precision = "ms", epochNs, chunkRows }
   writer.beginStatement();
   for (const table of tables) {
     writer.beginTable(table);
-    for (const batch of table.batches) for (const _ of writer.write(batch)) pieces.push(writer.take());
+    for (const batch of table.batches) for (const _ of writer.write(batch)) pieces.push(writer.take().slice());
     writer.endTable(table);
   }
   writer.endStatement([]);

@@ -1,6 +1,5 @@
 import { ByteCache } from "@ringtide/common";
-import { TagColumn } from "@ringtide/query";
-import { type ColumnBatch, columnFromValues, DataType, timesFromBigints } from "@ringtide/tsfile";
+import { type ColumnBatch, columnFromValues, DataType, TagColumn, timesFromBigints } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { ResultWriter } from "../src/http/results.ts";
 
@@ -21,13 +20,7 @@ it("the cached texts of tags equal those of ordinary columns, and follow ALTER",
     const value = (device: number, key: string) =>
       key !== "site" ? `${key}${device}` : device === 1 ? site : undefined;
     const rows = { tags: { id, count: 3, value }, deviceOfRow, cache, cacheKey: "selection" };
-    const tag = (key: string) =>
-      new TagColumn(rows, key, () =>
-        columnFromValues(
-          DataType.TEXT,
-          Array.from(deviceOfRow, (at) => value(at, key)),
-        ),
-      );
+    const tag = (key: string) => new TagColumn(rows, key);
     const columns = [tag("host"), tag("site"), columnFromValues(DataType.DOUBLE, [1, 2, 3, 4]), tag("rack")];
     const batches = [{ rows: 4, times: timesFromBigints([1n, 2n, 3n, 4n]), columns }];
     const expected = print(structuredClone(batches));

@@ -15,12 +15,12 @@ import {
   isSeriesType,
   rowNumbers,
   type SeriesType,
+  TagColumn,
   type TextVector,
   takeColumn,
   takeRows,
 } from "@ringtide/tsfile";
 import { LastBatch } from "./last-points.ts";
-import { TagColumn } from "./tag-column.ts";
 
 /** Validates a received type code. Throws FRAME_MALFORMED if it is unknown. */
 export function dataTypeOf(code: number): DataType {

@@ -66,6 +66,5 @@ export {
   type ShapeEntry,
   textOfKey,
 } from "./summary-rows.ts";
-export { TagColumn, type TaggedRows } from "./tag-column.ts";
 export { findTagSets } from "./tag-sets.ts";
 export type { WindowSteps } from "./window-spec.ts";

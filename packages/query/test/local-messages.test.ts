@@ -1,10 +1,9 @@
 /* A coordinator gets the rows of tag sets from a local replica without encoding. */
 
 import { assert, ByteCache, type ReadMessage } from "@ringtide/common";
-import { DataType, hasBytes, valuesIn } from "@ringtide/tsfile";
+import { DataType, hasBytes, TagColumn, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { batchBytes } from "../src/columns.ts";
-import { TagColumn } from "../src/tag-column.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { UnencodedSets } from "../src/wire/sets.ts";
 import { alter, clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
@@ -76,5 +75,5 @@ it("a copy of a tag column is an ordinary column", () => {
     cacheKey: "",
     cache: new ByteCache(0),
   };
-  expect(structuredClone(new TagColumn(rows, "host", () => column))).toEqual(column);
+  expect(structuredClone(new TagColumn(rows, "host"))).toEqual(column);
 });

@@ -1,4 +1,4 @@
-import { type Precision, RingtideError } from "@ringtide/common";
+import { type Precision, RingtideError, utf8Text } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import type { HttpResponse } from "@ringtide/http";
 import { plainNote } from "@ringtide/query";
@@ -56,6 +56,8 @@ function streamOf({ body }: HttpResponse): AsyncIterable<string | Uint8Array> {
   return body;
 }
 
+const textOf = ({ body }: HttpResponse): string => utf8Text(body as Uint8Array);
+
 const fail = () => {
   throw new RingtideError("QUERY_TIMEOUT", 'it "took"\ntoo long');
 };
@@ -67,7 +69,7 @@ it("throws an error that follows only a few rows, so that it gets a status", asy
 it("ends failed CSV with an open quote and an error", async () => {
   const { state, respond } = query([LONG, batchOf("a"), fail]);
   const pieces = streamOf(await respond())[Symbol.asyncIterator]();
-  expect((await pieces.next()).value).toMatch(/x\n$/);
+  expect(utf8Text((await pieces.next()).value)).toMatch(/x\n$/);
   expect((await pieces.next()).value).toMatch(/^"incomplete result: QUERY_TIMEOUT: [^"\n]+\n$/);
   await expect(pieces.next()).rejects.toMatchObject({ code: "QUERY_TIMEOUT" });
   expect(state.lateErrors).toEqual(["QUERY_TIMEOUT"]);
@@ -112,8 +114,8 @@ it.each<[Precision, ResultStyle["timeFormat"], bigint, string]>([
   ["ns", "ms", 1700000000123456789n, "1700000000123.456789"],
 ])("writes a time of precision %s in %s without losing digits", async (precision, timeFormat, time, text) => {
   const { respond } = query([batchOf("a", time)]);
-  expect((await respond({ precision, timeFormat })).body).toBe(`Time,s\n${text},a\n`);
-  expect((await respond({ precision, timeFormat, format: "json" })).body).toContain(`\n[${text},"a"]\n`);
+  expect(textOf(await respond({ precision, timeFormat }))).toBe(`Time,s\n${text},a\n`);
+  expect(textOf(await respond({ precision, timeFormat, format: "json" }))).toContain(`\n[${text},"a"]\n`);
 });
 
 it("never completes the workbook of a failed query", async () => {

@@ -129,6 +129,8 @@ export {
   withoutLongTexts,
 } from "./statistics.ts";
 export { sortBatchByTime, tabletBatches, timeOrder } from "./tablet-batches.ts";
+export { TagColumn } from "./text/tag-column.ts";
+export type { DeviceTags, TaggedRows } from "./text/tag-texts.ts";
 export * from "./times.ts";
 export * from "./types.ts";
-export { valueNumber, valueText, writeDigits, writeNumber } from "./value-texts.ts";
+export { valueNumber, valueText } from "./value-texts.ts";

@@ -158,7 +158,7 @@ function shortFloat(size: number): number {
 }
 
 /** Writes a number below 2^31 with exactly this many digits, and returns the end offset. */
-export function writeDigits(bytes: Uint8Array, start: number, number: number, digits: number): number {
+function writeDigits(bytes: Uint8Array, start: number, number: number, digits: number): number {
   for (let at = start + digits - 1, left = number; at >= start; at--) {
     const rest = (left / 10) | 0;
     bytes[at] = ZERO + left - rest * 10;

@@ -1,16 +1,23 @@
 /* InfluxDB's CSV form of results: a header and rows for each statement, with an empty line between statements. */
 
-import type { Precision } from "@ringtide/common";
+import { type Precision, utf8Bytes } from "@ringtide/common";
 import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
-import type { Column, ColumnBatch } from "@ringtide/tsfile";
+import type { ColumnBatch } from "@ringtide/tsfile";
+import { type RowSyntax, RowWriter, TextBuffer, type TimeWriter } from "@ringtide/tsfile/text";
 import type { Table } from "../context.ts";
-import { JsonBytes } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
-import { TimeWriter } from "./times.ts";
-import { cellAt, FIRST_PIECE_BYTES, seriesIn, type Writer } from "./writer.ts";
+import { cellAt, seriesIn, timeWriterFor, type Writer } from "./writer.ts";
+
+const SYNTAX: RowSyntax = {
+  form: "csv",
+  fieldOf: (column, type, row) => {
+    const value = cellAt(column, type, row) ?? "";
+    return typeof value === "number" ? withoutExponent(value) : quoted(String(value));
+  },
+};
 
 export class CsvWriter implements Writer {
-  readonly #out = new JsonBytes();
+  readonly #out = new TextBuffer();
   readonly #times: TimeWriter;
   /** Where the statement begins in the buffer, or undefined if some of its rows have been taken. */
   #start: number | undefined;
@@ -20,11 +27,11 @@ export class CsvWriter implements Writer {
   #writtenHeader = "";
 
   constructor(precision: Precision, { epochNs = 1 }: Pick<QueryRequest, "epochNs">) {
-    this.#times = new TimeWriter(this.#out, precision, epochNs);
+    this.#times = timeWriterFor(precision, epochNs);
   }
 
   get isFull(): boolean {
-    return this.#out.length >= FIRST_PIECE_BYTES;
+    return this.#out.isFull;
   }
 
   get canFail(): boolean {
@@ -48,21 +55,15 @@ export class CsvWriter implements Writer {
 
   *write(batch: ColumnBatch | PartitionedBatch): Generator<void> {
     const table = this.#table as Table;
-    const { times, columns } = batch;
     if (batch.rows > 0) this.#writeHeader();
-    if (times !== undefined) this.#times.setBase(times.base);
+    const rows = new RowWriter(batch, table.types, SYNTAX, this.#times);
+    const comma = batch.times === undefined && batch.columns.length === 0 ? "" : ",";
     for (const [set, from, to] of seriesIn(batch, table)) {
-      const series = `${quoted(table.name ?? "")},${quoted(tagsText(table, set))}${times === undefined ? "" : ","}`;
+      const series = utf8Bytes(`${quoted(table.name ?? "")},${quoted(tagsText(table, set))}${comma}`);
       for (let row = from; row < to; row++) {
-        this.#out.text(series);
-        if (times !== undefined) this.#times.write(times.offsets[row] as number);
-        let line = "";
-        for (let at = 0; at < columns.length; at++) {
-          const value = cellAt(columns[at] as Column, table.types[at], row) ?? "";
-          line += `,${typeof value === "number" ? withoutExponent(value) : quoted(String(value))}`;
-        }
-        this.#out.text(`${line}\n`);
-        if (this.isFull) yield;
+        this.#out.raw(series);
+        rows.write(this.#out, row, row + 1);
+        if (this.isFull || rows.shouldPause()) yield;
       }
     }
   }

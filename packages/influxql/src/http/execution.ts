@@ -120,9 +120,11 @@ export class Execution {
         writer.beginTable(table);
         for await (const batch of table.batches)
           for (const _ of writer.write(batch)) {
-            run.rest();
-            yield this.#piece();
-            run.work();
+            if (writer.isFull) {
+              run.rest();
+              yield this.#piece();
+              run.work();
+            }
             if (run.isDue) await run.pace();
           }
         writer.endTable(table);

@@ -3,11 +3,12 @@
 import { encode } from "@msgpack/msgpack";
 import { bytesText, type Precision, RingtideError, UserShares } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, Route } from "@ringtide/http";
+import { FIRST_PIECE_BYTES } from "@ringtide/tsfile/text";
 import { CsvWriter, csvError } from "./csv.ts";
 import { MessagePackWriter } from "./message-pack.ts";
 import { formatOf, type QueryRequest } from "./request.ts";
 import { ResultWriter } from "./results.ts";
-import { FIRST_PIECE_BYTES, type Writer } from "./writer.ts";
+import type { Writer } from "./writer.ts";
 
 const MAX_RESPONSE_BYTES = 64 << 20;
 const MAX_NODE_BYTES = 256 << 20;

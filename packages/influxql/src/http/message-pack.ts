@@ -4,10 +4,10 @@ import { Encoder } from "@msgpack/msgpack";
 import { floorDivide, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import { type Column, type ColumnBatch, DataType, timeAt } from "@ringtide/tsfile";
+import { TextBuffer } from "@ringtide/tsfile/text";
 import type { Table } from "../context.ts";
-import { JsonBytes } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
-import { cellAt, FIRST_PIECE_BYTES, seriesIn, type Writer } from "./writer.ts";
+import { cellAt, seriesIn, type Writer } from "./writer.ts";
 
 const FORMATS = { fixarray: 0x90, array32: 0xdd, float64: 0xcb, int32: 0xd2, int64: 0xd3 } as const;
 /** The start of InfluxDB's extension for times: 12 bytes of type 5. */
@@ -25,7 +25,7 @@ type Position = number;
  */
 export class MessagePackWriter implements Writer {
   readonly canFail = true;
-  readonly #out = new JsonBytes();
+  readonly #out = new TextBuffer();
   readonly #encoder = new Encoder({ ignoreUndefined: true });
   readonly #tickNs: bigint;
   readonly #epochNs: bigint | undefined;
@@ -53,7 +53,7 @@ export class MessagePackWriter implements Writer {
   }
 
   get isFull(): boolean {
-    return this.#results === undefined && this.#out.length >= FIRST_PIECE_BYTES;
+    return this.#results === undefined && this.#out.isFull;
   }
 
   take(): Uint8Array {

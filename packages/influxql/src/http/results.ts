@@ -1,26 +1,30 @@
 /* InfluxDB's JSON form of results: one object, or with `chunked` a line for each chunk of a series. */
 
 import { type Precision, utf8Bytes } from "@ringtide/common";
-import { type PartitionedBatch, TagColumn, type TagSet, valuesOfSet } from "@ringtide/query";
-import type { TypeName } from "@ringtide/sql";
-import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
+import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
+import type { ColumnBatch } from "@ringtide/tsfile";
+import { type RowSyntax, RowWriter, TextBuffer, type TimeWriter } from "@ringtide/tsfile/text";
 import type { Table } from "../context.ts";
-import { JsonBytes, VALUE_BYTES, writeInt32, writeShortText } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
-import { TagTexts } from "./tag-texts.ts";
-import { TimeWriter } from "./times.ts";
-import { FIRST_PIECE_BYTES, type Writer } from "./writer.ts";
+import { cellAt, timeWriterFor, type Writer } from "./writer.ts";
 
-/** The HTTP server writes 64 KiB at a time. This leaves room for the last row, which would need a write of its own. */
-const PIECE_BYTES = 60 * 1024;
 /** Printable ASCII without quotes and backslashes needs no escaping. */
 const PLAIN_TEXT = /^[ !#-[\]-~]*$/;
-const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
+const COMMA = 0x2c;
+
+const SYNTAX: RowSyntax = {
+  form: "jsonList",
+  fieldOf: (column, type, row) => {
+    const value = cellAt(column, type, row);
+    return typeof value === "bigint" ? String(value) : JSON.stringify(value);
+  },
+};
 
 /** Writes a response. A series is closed only when the next row is known, because `partial` depends on it. */
 export class ResultWriter implements Writer {
-  readonly #json = new JsonBytes();
-  readonly #times: TimeWriter;
+  readonly #json = new TextBuffer();
+  readonly #precision: Precision;
+  readonly #epochNs: number | undefined;
   readonly #chunkRows: number | undefined;
   #statement = -1;
   /** Where the series of the statement begin in the buffer, or undefined if some of them have been taken. */
@@ -33,15 +37,15 @@ export class ResultWriter implements Writer {
   #seriesRows = 0;
   #afterBytes: Uint8Array | undefined;
   #aroundValue: readonly [Uint8Array, Uint8Array] | undefined;
-  #pieceBytes = FIRST_PIECE_BYTES;
 
   constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
-    this.#times = new TimeWriter(this.#json, precision, epochNs);
+    this.#precision = precision;
+    this.#epochNs = epochNs;
     this.#chunkRows = chunkRows;
   }
 
   get isFull(): boolean {
-    return this.#json.length >= this.#pieceBytes;
+    return this.#json.isFull;
   }
 
   get canFail(): boolean {
@@ -50,7 +54,6 @@ export class ResultWriter implements Writer {
 
   take(): Uint8Array {
     this.#start = undefined;
-    this.#pieceBytes = PIECE_BYTES;
     return this.#json.take();
   }
 
@@ -78,11 +81,10 @@ export class ResultWriter implements Writer {
   }
 
   beginTable(table: Table): void {
-    this.#table = textOf(table);
+    this.#table = textOf(table, timeWriterFor(this.#precision, this.#epochNs, table.zone));
     this.#afterBytes = undefined;
     this.#aroundValue = undefined;
     this.#set = undefined;
-    this.#times.setZone(table.zone);
   }
 
   endTable({ keepsEmpty }: Table): void {
@@ -93,24 +95,24 @@ export class ResultWriter implements Writer {
 
   *write(batch: ColumnBatch | PartitionedBatch): Generator<void> {
     const json = this.#json;
-    const { types, keys } = this.#table as TableText;
+    const { types, keys, times } = this.#table as TableText;
     const { partitions: sets, ends } =
       "partitions" in batch && keys.length > 0 ? batch : { partitions: [""], ends: [batch.rows] };
-    if (batch.times !== undefined) this.#times.setBase(batch.times.base);
-    const columns = viewsOf(batch.columns, types);
-    const times = batch.times?.offsets;
+    const rows = new RowWriter(batch, types, SYNTAX, times);
+    const chunkRows = this.#chunkRows ?? Number.POSITIVE_INFINITY;
     let row = 0;
     for (let at = 0; at < sets.length; at++) {
       const set = sets[at] as TagSet;
-      for (const end = ends[at] as number; row < end; row++) {
-        if (set === this.#set && this.#seriesRows !== this.#chunkRows) json.byte(COMMA);
+      for (const end = ends[at] as number; row < end; ) {
+        if (set === this.#set && this.#seriesRows !== chunkRows) json.byte(COMMA);
         else {
           this.#beginSeries(set);
           json.ascii(',"values":[');
         }
-        this.#seriesRows++;
-        this.#writeRow(times, columns, row);
-        if (this.isFull) yield;
+        const next = rows.write(json, row, Math.min(end, row + chunkRows - this.#seriesRows));
+        this.#seriesRows += next - row;
+        row = next;
+        if (this.isFull || rows.shouldPause()) yield;
       }
     }
   }
@@ -151,100 +153,6 @@ export class ResultWriter implements Writer {
   #closeResult(members: string): void {
     this.#json.text(members + (this.#chunkRows === undefined ? "}" : "}]}\n"));
   }
-
-  /** Small integers and short texts make up most of a large response, so they are written without leaving this loop. */
-  #writeRow(times: Float64Array | undefined, columns: readonly ColumnView[], row: number): void {
-    const json = this.#json;
-    json.byte(OPEN);
-    if (times !== undefined) this.#times.write(times[row] as number);
-    let bytes = json.reserve(columns.length * VALUE_BYTES + 1);
-    let end = json.length;
-    for (let at = 0; at < columns.length; at++) {
-      const column = columns[at] as ColumnView;
-      const { present, words, texts } = column;
-      if (at > 0 || times !== undefined) bytes[end++] = COMMA;
-      const start = end;
-      const hasValue = present === undefined || hasBit(present, row);
-      if (hasValue && words !== undefined) {
-        const low = words[2 * row] as number;
-        if (words[2 * row + 1] === low >> 31) end = writeInt32(bytes, start, low);
-      } else if (hasValue && texts !== undefined) {
-        const to = texts.offsets[row + 1] as number;
-        if (to <= texts.maxEnd) end = writeShortText(json.view, start, texts.view, texts.offsets[row] as number, to);
-      }
-      if (end > start) continue;
-      json.length = start;
-      if (hasValue) this.#writeValue(column, row);
-      else json.ascii("null");
-      bytes = json.reserve((columns.length - at) * VALUE_BYTES);
-      end = json.length;
-    }
-    bytes[end] = CLOSE;
-    json.length = end + 1;
-  }
-
-  #writeValue({ column, typeName, tags }: ColumnView, row: number): void {
-    const json = this.#json;
-    if (tags !== undefined) {
-      tags.write(json, row);
-      return;
-    }
-    const { type, values } = column;
-    if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
-    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint);
-    else if (type === DataType.TEXT)
-      json.quoted(values.bytes, values.offsets[row] as number, values.offsets[row + 1] as number);
-    else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
-    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
-    else if (typeName === "DATE") json.ascii(`"${dateText(values[row] as number)}"`);
-    else json.number(type, values[row] as number);
-  }
-
-  #writeInt64(value: bigint): void {
-    const number = Number(value);
-    if (Number.isSafeInteger(number)) this.#json.integer(number);
-    else this.#json.ascii(String(value));
-  }
-}
-
-/** A column with the same object shape for all types, which keeps the loop over a row fast. */
-interface ColumnView {
-  readonly column: Column;
-  readonly typeName: TypeName | undefined;
-  readonly present: Uint8Array | undefined;
-  /** The low and high half of each INT64, which can be read without creating a bigint. */
-  readonly words: Int32Array | undefined;
-  /** A text that ends by `maxEnd` can be read in whole words. */
-  readonly texts: { readonly offsets: Uint32Array; readonly view: DataView; readonly maxEnd: number } | undefined;
-  /** Set if the view stands for this tag column and those that follow it directly. */
-  readonly tags: TagTexts | undefined;
-}
-
-function viewsOf(columns: readonly Column[], types: Table["types"]): ColumnView[] {
-  const views: ColumnView[] = [];
-  for (let at = 0; at < columns.length; at++) {
-    const column = columns[at] as Column;
-    if (!(column instanceof TagColumn)) {
-      views.push(viewOf(column, types[at]));
-      continue;
-    }
-    const adjacent: [TagColumn, ...TagColumn[]] = [column];
-    for (let next = columns[at + 1]; next instanceof TagColumn && next.rows === column.rows; next = columns[++at + 1])
-      adjacent.push(next);
-    const tags = new TagTexts(adjacent);
-    views.push({ column, typeName: undefined, present: undefined, words: undefined, texts: undefined, tags });
-  }
-  return views;
-}
-
-function viewOf(column: Column, typeName: TypeName | undefined): ColumnView {
-  const { type, values, present } = column;
-  const words =
-    type === DataType.INT64 ? new Int32Array(values.buffer, values.byteOffset, 2 * values.length) : undefined;
-  if (type !== DataType.TEXT) return { column, typeName, present, words, texts: undefined, tags: undefined };
-  const { offsets, bytes } = values;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return { column, typeName, present, words, texts: { offsets, view, maxEnd: bytes.length - 3 }, tags: undefined };
 }
 
 /** What the series of a table have in common. A series is `before`, each key with its value, and `after`. */
@@ -252,11 +160,13 @@ interface TableText extends Pick<Table, "types"> {
   readonly before: string;
   readonly keys: readonly string[];
   readonly after: string;
+  readonly times: TimeWriter;
 }
 
-function textOf({ name, keys = [], columns, types }: Table): TableText {
+function textOf({ name, keys = [], columns, types }: Table, times: TimeWriter): TableText {
   return {
     types,
+    times,
     before: name === undefined || name === "" ? "{" : `{"name":${JSON.stringify(name)},`,
     keys: keys.map((key, at) => `${at === 0 ? '"tags":{' : ","}${JSON.stringify(key)}:`),
     after: `${keys.length > 0 ? "}," : ""}"columns":${JSON.stringify(columns)}`,

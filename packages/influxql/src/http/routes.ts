@@ -16,7 +16,7 @@ import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
 import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
 import { errorInFormat, ResponseMemory, writerFor } from "./formats.ts";
-import { indenter } from "./json-bytes.ts";
+import { indenter } from "./indenter.ts";
 import { formOf, readRequest } from "./request.ts";
 
 const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;

@@ -1,10 +1,8 @@
 import { endOfNode, nameOfNode, nodesOf, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
-import { type Column, DataType, presenceBytes, setBit } from "@ringtide/tsfile";
-import { textColumn } from "../columns.ts";
+import type { DeviceTags } from "@ringtide/tsfile";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
-import type { DeviceTags } from "../tag-column.ts";
 import { DOT, QUOTE } from "./device-paths.ts";
 
 /*
@@ -132,37 +130,6 @@ export class TagPositions implements DeviceTags {
     if (position === NOT_IN_PATH) return this.#search(device, key);
     const start = position >>> 16;
     return this.#devices.paths[device]?.slice(start, start + (position & LENGTH_MASK)) || undefined;
-  }
-
-  column(deviceOfRow: ArrayLike<number>, key: string): Column {
-    const positions = this.#byKey.get(key);
-    const copied = positions && this.#copiedFromPaths(positions, deviceOfRow, key);
-    return copied ?? textColumn(Array.from(deviceOfRow, (device) => this.value(device, key)));
-  }
-
-  /** Builds a column without creating strings. Returns undefined unless all values are ASCII text in the paths. */
-  #copiedFromPaths(positions: Uint32Array, deviceOfRow: ArrayLike<number>, key: string): Column | undefined {
-    const rows = deviceOfRow.length;
-    const offsets = new Uint32Array(rows + 1);
-    let hasNulls = false;
-    for (let row = 0; row < rows; row++) {
-      const device = deviceOfRow[row] as number;
-      const position = positions[device] || this.#resolve(positions, device, key);
-      if (position === NOT_IN_PATH) return undefined;
-      hasNulls ||= position === NO_VALUE;
-      offsets[row + 1] = (offsets[row] as number) + (position & LENGTH_MASK);
-    }
-    const { paths } = this.#devices;
-    const bytes = new Uint8Array(offsets[rows] as number);
-    const present = hasNulls ? new Uint8Array(presenceBytes(rows)) : undefined;
-    for (let row = 0, at = 0; row < rows; row++) {
-      const device = deviceOfRow[row] as number;
-      const path = paths[device] as string;
-      const end = offsets[row + 1] as number;
-      if (present !== undefined && at < end) setBit(present, row);
-      for (let from = (positions[device] as number) >>> 16; at < end; from++) bytes[at++] = path.charCodeAt(from);
-    }
-    return { type: DataType.TEXT, values: { offsets, bytes }, present };
   }
 
   #resolve(positions: Uint32Array, device: number, key: string): number {

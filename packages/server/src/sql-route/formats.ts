@@ -1,9 +1,19 @@
 /* The text formats of a result: CSV and JSON lines. */
 
 import { detailsJson, type Precision, printable, type RingtideError } from "@ringtide/common";
-import { formatTimestamp } from "@ringtide/sql";
+import { formatTimestamp, offsetsOf } from "@ringtide/sql";
 import type { ColumnBatch, Value } from "@ringtide/tsfile";
-import { csvLines, headerOf, type ResultShape, type ShownRow, shownRow, textOf } from "@ringtide/tsfile/text";
+import {
+  csvField,
+  csvLines,
+  headerOf,
+  type ResultShape,
+  type RowSyntax,
+  RowWriter,
+  shownCell,
+  TimeWriter,
+  textOf,
+} from "@ringtide/tsfile/text";
 import type { SqlRequest, TimeFormat } from "./request.ts";
 
 export interface ResultStyle extends Pick<SqlRequest, "format" | "timeFormat" | "zone" | "forSpreadsheets"> {
@@ -25,7 +35,7 @@ export interface ResultFormat {
   readonly head: string;
   /** Notes about the text that was formatted so far. */
   notes(): readonly string[];
-  row(batch: ColumnBatch, row: number): string;
+  rowsOf(batch: ColumnBatch): RowWriter;
   end(summary: Summary): string;
   /** The last line of a result that failed after its status was sent. */
   failure(error: RingtideError): string;
@@ -45,14 +55,15 @@ function csvFormat(shape: ResultShape, style: ResultStyle): ResultFormat {
   const onFormula = () => {
     hasFormulas = true;
   };
-  const lineOf = csvLines({ hasTime: shape.hasTime, isPrintable: false, forSpreadsheets, onFormula });
+  const csvStyle = { hasTime: shape.hasTime, isPrintable: false, forSpreadsheets, onFormula };
   const timeOf = timeWriter(style);
+  const fieldOf: RowSyntax["fieldOf"] = (column, type, row) => csvField(shownCell(column, type, row, timeOf), csvStyle);
   const header = headerOf(shape);
   return {
     contentType: "text/csv; charset=utf-8",
-    head: header.length === 0 ? "" : lineOf(header),
+    head: header.length === 0 ? "" : csvLines(csvStyle)(header),
     notes: () => (hasFormulas && !forSpreadsheets ? [FORMULA_NOTE] : []),
-    row: (batch, row) => lineOf(shownRow(shape, batch, row, timeOf)),
+    rowsOf: rowWriters(shape, { form: "csv", fieldOf }, style),
     end: () => "",
     // The quote is never closed, so a CSV parser also fails on a file that was saved despite the broken connection.
     failure: ({ code, message }) => `"incomplete result: ${code}: ${printable(message).replaceAll('"', "'")}\n`,
@@ -64,19 +75,35 @@ function jsonFormat(shape: ResultShape, style: ResultStyle): ResultFormat {
   const columns = shape.hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...shape.columns] : shape.columns;
   const { zone, precision, timeFormat } = style;
   const timeOf = timeWriter(style);
-  // Times as numbers keep all their digits, so they do not pass through a double.
-  const isNumericTime = columns.map(({ type }) => type === "TIMESTAMP" && timeFormat !== "iso");
-  const lineOf = (values: ShownRow) =>
-    `[${values.map((value, at) => (isNumericTime[at] === true ? String(value) : jsonOf(value))).join(",")}]\n`;
+  const fieldOf: RowSyntax["fieldOf"] = (column, type, row) => {
+    const value = shownCell(column, type, row, timeOf);
+    // Times as numbers keep all their digits, so they do not pass through a double.
+    return type === "TIMESTAMP" && timeFormat !== "iso" ? String(value) : jsonOf(value);
+  };
   return {
     contentType: "application/x-ndjson",
     head: `${JSON.stringify({ columns, zone, precision })}\n`,
     notes: () => [],
-    row: (batch, row) => lineOf(shownRow(shape, batch, row, timeOf)),
+    rowsOf: rowWriters(shape, { form: "jsonLines", fieldOf }, style),
     end: (summary) => `${JSON.stringify(summary)}\n`,
     failure: errorJson,
     cutsOnFailure: false,
   };
+}
+
+function rowWriters({ columns }: ResultShape, syntax: RowSyntax, style: ResultStyle): ResultFormat["rowsOf"] {
+  const { timeFormat, precision, zone } = style;
+  const timeOf = timeWriter(style);
+  const isQuoted = timeFormat === "iso" && syntax.form !== "csv";
+  const textOfTime = (time: bigint): string => (isQuoted ? `"${timeOf(time)}"` : String(timeOf(time)));
+  const times = new TimeWriter(
+    precision,
+    timeFormat === "iso"
+      ? { form: "iso", offsetAt: offsetsOf(zone), isQuoted, textOf: textOfTime }
+      : { form: "number", unitNs: 10 ** (9 - DECIMALS[timeFormat]), keepsDecimals: true, textOf: textOfTime },
+  );
+  const types = columns.map(({ type }) => type);
+  return (batch) => new RowWriter(batch, types, syntax, times);
 }
 
 /** INT64 is a string, because many parsers round it. So are NaN and the infinities, which JSON lacks. */

@@ -5,11 +5,8 @@ import { type HttpResponse, notesHeader } from "@ringtide/http";
 import { lossesOf, noteText } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
 import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
-import type { ResultShape } from "@ringtide/tsfile/text";
+import { type ResultShape, TextBuffer } from "@ringtide/tsfile/text";
 import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
-
-/** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
-const PIECE_CHARACTERS = 64 * 1024;
 
 const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 
@@ -77,39 +74,40 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
   return { status: 200, headers, body, trailers };
 }
 
-/** Yields full pieces, and returns the rest. Ending it early ends the query. */
+/** Yields full pieces, each valid until the next is requested, and returns the rest. Ending it early ends the query. */
 async function* piecesOf(
   batches: AsyncIterable<ColumnBatch>,
   format: ResultFormat,
   notes: () => readonly string[],
   pacer: Pacer,
-): AsyncGenerator<string, string> {
-  let text = format.head;
+): AsyncGenerator<Uint8Array, Uint8Array> {
+  const out = new TextBuffer();
+  out.text(format.head);
   let rows = 0;
   for await (const batch of batches) {
-    for (let row = 0; row < batch.rows; row++) {
-      text += format.row(batch, row);
+    const writer = format.rowsOf(batch);
+    for (let row = 0; row < batch.rows; ) {
+      row = writer.write(out, row, batch.rows);
       if (pacer.isDue) await pacer.pace();
-      if (text.length < PIECE_CHARACTERS) continue;
-      yield text;
-      text = "";
+      if (out.isFull) yield out.take();
     }
     rows += batch.rows;
   }
-  return text + format.end({ rows, affected: undefined, notes: notes() });
+  out.text(format.end({ rows, affected: undefined, notes: notes() }));
+  return out.take();
 }
 
 function bodyOf(
-  first: string,
-  pieces: AsyncGenerator<string, string>,
+  first: Uint8Array,
+  pieces: AsyncGenerator<Uint8Array, Uint8Array>,
   format: ResultFormat,
   { onLateError }: ResponseParts,
-): AsyncIterable<string> {
-  async function* all(): AsyncGenerator<string> {
+): AsyncIterable<string | Uint8Array> {
+  async function* all(): AsyncGenerator<string | Uint8Array> {
     try {
       yield first;
       const rest = yield* pieces;
-      if (rest !== "") yield rest;
+      if (rest.length > 0) yield rest;
     } catch (thrown) {
       const error = asRingtideError(thrown);
       onLateError(error);
@@ -119,10 +117,10 @@ function bodyOf(
   }
   const body = all();
   // A generator that was never started, as for HEAD, cannot pass on its end to the query.
-  const iterator: AsyncIterator<string> = {
+  const iterator: AsyncIterator<string | Uint8Array> = {
     next: () => body.next(),
     return: async () => {
-      await pieces.return("");
+      await pieces.return(first);
       return body.return(undefined);
     },
   };

@@ -6,11 +6,11 @@ import {
   DataType,
   emptyColumn,
   sliceBatch,
+  TagColumn,
+  type TaggedRows,
   type TimeVector,
-  takeColumn,
 } from "@ringtide/tsfile";
 import type { AggregateColumn, DevicePart, DeviceRun, Fragment, SetsOperation } from "../../model.ts";
-import { TagColumn, type TaggedRows } from "../../tag-column.ts";
 import { encodeDevices, encodeOneDevice } from "../../wire/devices.ts";
 import { encodeRows } from "../../wire/rows.ts";
 import { encodeSets, UnencodedSets } from "../../wire/sets.ts";
@@ -248,12 +248,6 @@ class MessageDevices {
     const devices = Array.from(this.#places.keys());
     const { tagPositions } = this.#members;
     const rows = { tags: tagPositions, deviceOfRow: places.map((place) => devices[place] as number), ...cache };
-    return this.#keys.map((key) => {
-      const expand = (): Column => {
-        const column = tagPositions.column(devices, key);
-        return places.length === devices.length ? column : takeColumn(column, places);
-      };
-      return new TagColumn(rows, key, expand);
-    });
+    return this.#keys.map((key) => new TagColumn(rows, key));
   }
 }

@@ -1,12 +1,13 @@
 /* Runs the queries of one panel as its viewer, within one time limit, and bounds their results. */
 
 import type { Consistency } from "@ringtide/cluster";
-import { assert, counted, Deadline, Pacer, RingtideError } from "@ringtide/common";
+import { assert, counted, Deadline, Pacer, RingtideError, utf8Text } from "@ringtide/common";
 import type { PanelResult } from "@ringtide/proto";
 import { noteText, type ResultSet, type TimeRange } from "@ringtide/query";
 import type { Session } from "@ringtide/session";
 import { hasValueGroups, type SelectStatement, type Statement } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
+import { TextBuffer } from "@ringtide/tsfile/text";
 import { formatOf } from "../../sql-route/formats.ts";
 import { fallbackNotes, shapeOf } from "../../sql-route/response.ts";
 import type { ConsoleRequest } from "../call.ts";
@@ -72,13 +73,16 @@ export class PanelReader {
     const style = { zone: this.#session.zone, precision: serving.cluster.record.precision, forSpreadsheets: false };
     const format = formatOf({ columns, hasTime }, { ...style, format: "json", timeFormat: "iso" });
     const rows: Table["rows"][number][] = [];
+    const line = new TextBuffer();
     let characters = 0;
     let lacksRows = reduction?.lacksRows === true;
     for await (const batch of reduction?.batches ?? batches) {
+      const writer = format.rowsOf(batch);
       let row = 0;
       for (; row < batch.rows && rows.length < (isPlot ? MAX_PLOT_ROWS : MAX_ROWS); row++) {
         if (this.#pacer.isDue) await this.#pacer.pace();
-        const json = format.row(batch, row);
+        writer.write(line, row, row + 1);
+        const json = utf8Text(line.take());
         characters += json.length;
         // As JSON, a number takes up to three times its bytes.
         if (characters > 3 * MAX_RESULT_BYTES) break;

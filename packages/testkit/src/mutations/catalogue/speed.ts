@@ -115,7 +115,7 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "cached-tag-text-survives-alter",
-    file: "packages/influxql/src/http/tag-texts.ts",
+    file: "packages/tsfile/src/text/tag-texts.ts",
     pattern: "known?.id === tags.id",
     replacement: "known !== undefined",
     what: "InfluxQL returns the tags that a device had in an earlier query",

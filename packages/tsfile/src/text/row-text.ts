@@ -1,10 +1,10 @@
 /* Turns the rows of a result into text. The shell and the node's /sql route share this, so their CSV is the same. */
 
 import { printable } from "@ringtide/common";
-import { valueAt } from "./columns.ts";
-import { dateText } from "./dates.ts";
-import { timeAt } from "./times.ts";
-import { type Column, type ColumnBatch, DataType, type Value } from "./types.ts";
+import { valueAt } from "../columns.ts";
+import { dateText } from "../dates.ts";
+import { timeAt } from "../times.ts";
+import { type Column, type ColumnBatch, DataType, type Value } from "../types.ts";
 
 export type ShownRow = readonly (Value | null)[];
 
@@ -26,14 +26,21 @@ export function shownRow(
   row: number,
   timeOf: (time: bigint) => Value,
 ): ShownRow {
-  const values = batch.columns.map((column, at) => {
-    const value = shownValue(column, row);
-    if (value === null) return null;
-    const type = columns[at]?.type;
-    if (type === "DATE") return dateText(Number(value));
-    return type === "TIMESTAMP" ? timeOf(BigInt(value)) : value;
-  });
+  const values = batch.columns.map((column, at) => shownCell(column, columns[at]?.type, row, timeOf));
   return batch.times === undefined ? values : [timeOf(timeAt(batch.times, row)), ...values];
+}
+
+/** Returns one value of `shownRow`. */
+export function shownCell(
+  column: Column,
+  type: string | undefined,
+  row: number,
+  timeOf: (time: bigint) => Value,
+): Value | null {
+  const value = shownValue(column, row);
+  if (value === null) return null;
+  if (type === "DATE") return dateText(Number(value));
+  return type === "TIMESTAMP" ? timeOf(BigInt(value)) : value;
 }
 
 export interface CsvStyle {
@@ -47,17 +54,20 @@ export interface CsvStyle {
 }
 
 /** Returns a function that formats a row as a line of RFC 4180 CSV. Null is an empty field, and an empty string is "". */
-export function csvLines({ hasTime, isPrintable, forSpreadsheets, onFormula }: CsvStyle): (values: ShownRow) => string {
-  const field = (value: Value | null, column: number): string => {
-    if (value === null) return "";
-    // Only strings and names come from users. Times and numbers cannot be formulas, and need no quotes.
-    if (typeof value !== "string" || (hasTime && column === 0)) return textOf(value);
-    const safe = withoutFormulas(value);
-    if (safe !== value) onFormula();
-    const shown = forSpreadsheets ? safe : value;
-    return quoted(isPrintable ? printable(shown) : shown);
-  };
+export function csvLines(style: CsvStyle): (values: ShownRow) => string {
+  const field = (value: Value | null, column: number): string =>
+    value !== null && style.hasTime && column === 0 ? textOf(value) : csvField(value, style);
   return (values) => `${values.map(field).join(",")}\n`;
+}
+
+export function csvField(value: Value | null, { isPrintable, forSpreadsheets, onFormula }: CsvStyle): string {
+  if (value === null) return "";
+  // Only strings and names come from users. Numbers cannot be formulas, and need no quotes.
+  if (typeof value !== "string") return textOf(value);
+  const safe = withoutFormulas(value);
+  if (safe !== value) onFormula();
+  const shown = forSpreadsheets ? safe : value;
+  return quoted(isPrintable ? printable(shown) : shown);
 }
 
 function quoted(text: string): string {
