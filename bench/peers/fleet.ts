@@ -1,6 +1,7 @@
 /**
  * The data and the queries of TSBS cpu-only, on Ringtide, VictoriaMetrics and QuestDB in turns. Measures the CPU time of
- * the servers, and checks the results against the generated data. `--load-only` instead compares the load by line
+ * the servers, and checks the results against the generated data. `--shapes` varies that data.
+ * `--load-only` instead compares the load by line
  * protocol, also with InfluxDB and with an earlier release.
  * `--influxql` compares InfluxQL with Ringtide's SQL and with InfluxDB. `--wordings` compares two ways to write a query,
  * `--held` compares aggregates of held values with `avg`, and `--dashboard` measures latency during writes.
@@ -9,21 +10,22 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { cpuMsPerCall } from "../support/cpu-per-call.ts";
-import { percentile, printColumns, short } from "../support/figures.ts";
+import { short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
+import { compareFleetQueries } from "../support/fleet/compare-queries.ts";
 import { compareDashboards, dashboardMinutes } from "../support/fleet/dashboard.ts";
-import { Fleet, MINUTE_MS, START_MS, STEP_MS } from "../support/fleet/data.ts";
+import { Fleet } from "../support/fleet/data.ts";
 import { compareHeldValues, HISTORY_PARTS } from "../support/fleet/held-values.ts";
-import { influxPeer, influxPeerForQueries, measureHostLists, ownSystems } from "../support/fleet/influxql.ts";
+import { influxPeer, influxPeerForQueries, inSqlWordings, ownSystem } from "../support/fleet/influxql.ts";
 import { type Contender, compareLineLoad } from "../support/fleet/line-load.ts";
-import { withWriters } from "../support/fleet/live.ts";
+import { Writer } from "../support/fleet/live.ts";
 import { type Load, measureLoad, printFleetLoads, printPeerLoads, type SystemLoad } from "../support/fleet/load.ts";
 import { type OwnOptions, ownServer, peerServer } from "../support/fleet/load-servers.ts";
-import { askerOf, measureFirstRuns, measureQuery, measureWarmUp, type Outcome } from "../support/fleet/measure.ts";
 import { type FleetPeer, metricsPeer, peerSystem, questPeer } from "../support/fleet/peer-systems.ts";
-import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
+import { LANGUAGES, type Language, queriesOf } from "../support/fleet/queries.ts";
+import { INTEGERS, SHAPES, type Shape } from "../support/fleet/shapes.ts";
 import type { System } from "../support/fleet/system.ts";
+import { MINUTE_MS, STEP_MS } from "../support/fleet/times.ts";
 import { fieldsPerHost, generateWorkload, VARIANTS } from "../support/fleet/variants.ts";
 import { AVERAGES, LAYOUTS, type Layout, type RunningCluster, Wordings } from "../support/fleet/wordings.ts";
 import { printHeader } from "../support/header.ts";
@@ -37,8 +39,10 @@ import { ServerProcesses } from "../support/server-processes.ts";
 import { loadAverage } from "../support/usage.ts";
 import { WatchedCluster } from "../support/watched-cluster.ts";
 
-/** By default, a fleet has this many minutes of rows in all, but at most an hour for each host. */
+/** By default, a fleet has this many minutes of rows in all, but at most MAX_DEFAULT_MINUTES for each host. */
 const HOST_MINUTES = 400_000;
+/** Leaves room for the writer's rows in the first window of an hour. */
+const MAX_DEFAULT_MINUTES = 50;
 
 const { values: flags } = parseArgs({
   options: {
@@ -52,6 +56,7 @@ const { values: flags } = parseArgs({
     influxql: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     keep: { type: "string" },
+    languages: { type: "string" },
     layouts: { type: "string" },
     lines: { type: "string" },
     "load-only": { type: "boolean", default: false },
@@ -69,6 +74,7 @@ const { values: flags } = parseArgs({
     "release-set": { type: "string", multiple: true },
     senders: { type: "string" },
     set: { type: "string", multiple: true, default: [] },
+    shapes: { type: "string" },
     turns: { type: "string", default: "3" },
     "warm-up": { type: "string" },
     wordings: { type: "boolean", default: false },
@@ -78,6 +84,8 @@ const { values: flags } = parseArgs({
 const isLoadOnly = flags["load-only"];
 const isInfluxQl = flags.influxql || flags.dashboard;
 const isLive = !flags.flushed && !flags.dashboard;
+/** A later run would not expect the writer's rows in the kept data. */
+const hasWriter = isLive && flags.keep === undefined;
 gzip.isAccepted = flags.gzip;
 const modes = (["load-only", "wordings", "held", "dashboard", "influxql"] as const).filter((mode) => flags[mode]);
 if (modes.length > 1) throw new Error(`--${modes.join(" and --")} exclude each other`);
@@ -87,19 +95,34 @@ for (const flag of ["keep", "memory", "profile", "warm-up"] as const)
     throw new Error(`--${modes[0]} does not support --${flag}`);
 for (const flag of ["lines", "memory-limit", "points", "senders"] as const)
   if (flags[flag] !== undefined && !isLoadOnly) throw new Error(`--${flag} needs --load-only`);
+for (const flag of ["languages", "shapes"] as const)
+  if (flags[flag] !== undefined && modes.length > 0) throw new Error(`--${modes[0]} does not support --${flag}`);
 if (flags["release-set"] !== undefined && flags.release === undefined) throw new Error("--release-set needs --release");
 if (flags.points !== undefined && flags.minutes !== undefined)
   throw new Error("--points and --minutes exclude each other");
 
 const countsOf = (flag: string, list: string): number[] => list.split(",").map((text) => countOf(flag, text));
 const [nodes = 1, ...otherNodeCounts] = countsOf("nodes", flags.nodes);
-if (otherNodeCounts.length > 0 && !isLoadOnly) throw new Error("several values of --nodes need --load-only");
+if (otherNodeCounts.length > 0 && (flags.wordings || flags.held))
+  throw new Error(`--${modes[0]} does not support several values of --nodes`);
+if (new Set([nodes, ...otherNodeCounts]).size <= otherNodeCounts.length) throw new Error("--nodes repeats a value");
+const shapes = flags.shapes === "all" ? SHAPES : onlyOf(SHAPES, flags.shapes ?? INTEGERS.name, "shapes");
+if (!hasWriter && shapes.some(({ expiredBeforeMs }) => expiredBeforeMs !== undefined))
+  throw new Error("the shape ttl does not support --flushed and --keep");
+const languages = languagesOf(flags.languages ?? (isInfluxQl ? "influxql" : "sql"));
 const effort = { turns: countOf("turns", flags.turns), cpuMs: countOf("cpu-ms", flags["cpu-ms"]) };
 const givenMinutes = flags.minutes === undefined ? undefined : countOf("minutes", flags.minutes);
 const warmUp = flags["warm-up"] === undefined ? undefined : countOf("warm-up", flags["warm-up"]);
 
+function languagesOf(list: string): readonly [Language, ...Language[]] {
+  const names = list.split(",") as [Language, ...Language[]];
+  const unknown = names.find((name) => !LANGUAGES.includes(name));
+  if (unknown !== undefined) throw new Error(`--languages: "${unknown}" is not one of ${LANGUAGES.join(", ")}`);
+  return names;
+}
+
 function knownPeers(): readonly FleetPeer[] {
-  const queried = [metricsPeer, questPeer(flags.questdb, "nosync", isInfluxQl)];
+  const queried = [metricsPeer, questPeer(flags.questdb, "nosync")];
   if (isLoadOnly) return [influxPeer, ...queried, questPeer(flags.questdb, "sync")];
   if (flags.wordings || flags.held) return [];
   if (flags.dashboard) return [influxPeerForQueries];
@@ -143,56 +166,6 @@ async function loadWatched(cluster: WatchedCluster, load: () => Promise<Load>): 
   return figures as Load;
 }
 
-/** The median CPU time. For a peer, also the median of Ringtide's time divided by the peer's in each round. */
-function cellOf(outcome: Outcome, ours: Outcome | undefined): string {
-  if (typeof outcome === "string") return outcome;
-  const median = short(percentile(outcome, 0.5));
-  if (ours === undefined || typeof ours === "string") return median;
-  const ratios = outcome.map((cpuMs, turn) => (ours[turn] as number) / cpuMs);
-  return `${median} (${short(percentile(ratios, 0.5))}x)`;
-}
-
-/** Returns the median CPU time in ms, by query and system. */
-async function compare(
-  cluster: WatchedCluster,
-  systems: readonly [System, ...System[]],
-  fleet: Fleet,
-  queries: readonly FleetQuery[],
-): Promise<object> {
-  const medians: Record<string, object> = {};
-  const rows = [["CPU ms per query", ...systems.map(({ title }) => title), ...(flags.memory ? ["Ringtide, MB"] : [])]];
-  const addRow = (name: string, outcomes: readonly Outcome[]): string[] => {
-    const row = [name, ...outcomes.map((outcome, i) => cellOf(outcome, i === 0 ? undefined : outcomes[0]))];
-    rows.push(row);
-    medians[name] = Object.fromEntries(
-      outcomes.map((each, i) => [systems[i]?.title, typeof each === "string" ? each : percentile(each, 0.5)]),
-    );
-    return row;
-  };
-  if (warmUp !== undefined)
-    for (const [name, outcomes] of await measureWarmUp(systems, fleet, warmUp)) addRow(name, outcomes);
-  await measureHostLists(systems, fleet);
-  for (const query of queries) {
-    const firstRuns = await measureFirstRuns(systems, fleet, query);
-    addRow(`${query.name}, first runs`, firstRuns);
-    const outcomes = await measureQuery(systems, fleet, query, effort);
-    const row = addRow(query.name, outcomes);
-    if ([...firstRuns, ...outcomes].includes("FAILED")) process.exitCode = 1;
-    if (outcomes[0] === "FAILED") continue;
-    // Both slow the nodes down, so they have their own runs.
-    const ask = askerOf(systems[0], fleet, query);
-    if (flags.profile !== undefined)
-      await cluster.profile(flags.profile, `${fleet.hosts}-${query.name}`, () =>
-        cpuMsPerCall(cluster.pids, 2 * effort.cpuMs, ask),
-      );
-    if (flags.memory && query.hostCount === undefined)
-      row.push(short(Math.max(...(await cluster.watch("memory", ask))) / 1e6));
-  }
-  console.log();
-  printColumns(rows);
-  return medians;
-}
-
 /** Ringtide's load at each size. */
 const ownLoads: SystemLoad[] = [];
 
@@ -208,62 +181,71 @@ function withEnds(run: (scratch: string, ends: Ends) => Promise<object>): Promis
 }
 
 interface Build {
+  readonly role: System["role"];
   readonly cluster: WatchedCluster;
   readonly directory: string;
   start(): Promise<RunningCluster>;
 }
 
-/** Returns this build, followed by the release if there is one. */
+/** Returns this build at each cluster size, followed by the release if there is one. */
 function buildsIn(parent: string, scratch: string, ends: Ends): readonly [Build, ...Build[]] {
-  const build = (title: string, name: string, project: string | undefined, settings: readonly string[]): Build => {
-    const directory = join(parent, `${name}-${nodes}`);
-    const cluster = new WatchedCluster({ directory, scratch, nodes, project, settings });
+  const build = (title: string, role: Build["role"], name: string, options: OwnOptions): Build => {
+    const directory = join(parent, `${name}-${options.nodes}`);
+    const cluster = new WatchedCluster({ ...options, directory, scratch });
     ends.push(() => cluster.stop());
     const start = async (): Promise<RunningCluster> => {
       const http = await startWithHttp(cluster);
       ends.push(() => http.close());
       return { title, cluster, http };
     };
-    return { cluster, directory, start };
+    return { role, cluster, directory, start };
   };
-  const own = build("Ringtide", "ringtide", flags.project, flags.set);
-  if (flags.release === undefined) return [own];
+  const own = { project: flags.project, settings: flags.set };
+  const builds: [Build, ...Build[]] = [
+    build("Ringtide", "own", "ringtide", { ...own, nodes }),
+    ...otherNodeCounts.map((count) => build(`${count} nodes`, "cluster", "ringtide", { ...own, nodes: count })),
+  ];
+  if (flags.release === undefined) return builds;
   const { title, directory } = checkoutOf(flags.release);
-  return [own, build(title, basename(directory), directory, flags["release-set"] ?? [])];
+  const options = { nodes, project: directory, settings: flags["release-set"] ?? [] };
+  return [...builds, build(title, "release", basename(directory), options)];
 }
 
-function generateFleet(hosts: number, minutes: number): Fleet {
-  const fleet = new Fleet(hosts, minutes);
-  console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
-  return fleet;
+function generateFleet(hosts: number, minutes: number, shape: Shape = INTEGERS): Fleet {
+  console.log(`\n${shape.name}: ${hosts} hosts, ${minutes} minutes, machine load ${loadAverage()}`);
+  return new Fleet(hosts, minutes, shape);
 }
 
-function compareQueries(hosts: number): Promise<object> {
-  const minutes = givenMinutes ?? Math.min(60, Math.ceil(HOST_MINUTES / hosts));
-  const queries = onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only);
-  const loaded = generateFleet(hosts, minutes);
+function compareQueries(hosts: number, shape: Shape): Promise<object> {
+  const minutes = givenMinutes ?? Math.min(MAX_DEFAULT_MINUTES, Math.ceil(HOST_MINUTES / hosts));
+  const loaded = generateFleet(hosts, minutes, shape);
+  const queries = onlyOf(queriesOf(loaded, languages[0]), flags.only);
   // A longer fleet begins with the rows of a shorter one.
   const fleet = flags.dashboard ? new Fleet(hosts, minutes + dashboardMinutes(effort.turns)) : loaded;
   return withEnds(async (scratch, ends) => {
-    const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}-ten-tags`);
-    const [{ cluster, directory, start }, release] = buildsIn(parent, scratch, ends);
+    const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}-${shape.name}`);
+    const [{ cluster, directory, start }, ...otherBuilds] = buildsIn(parent, scratch, ends);
     const inSql: System[] = [];
-    const startOurs = async () => {
-      const [first, ...others] = ownSystems(cluster, (await start()).http, fleet, isInfluxQl);
-      if (release === undefined && !flags.dashboard) inSql.push(...others);
-      return first;
+    const startOurs = async (): Promise<System> => {
+      const { http } = await start();
+      const system = ownSystem(cluster, http, fleet);
+      if (flags.influxql && flags.release === undefined) inSql.push(...inSqlWordings(system, http));
+      return isInfluxQl ? { ...system, title: "Ringtide, InfluxQL" } : system;
     };
     const loads: SystemLoad[] = [];
     const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, loaded, directory, isLive));
     const systems: [System, ...System[]] = [await open(directory, startOurs, loadOurs, loads), ...inSql];
-    ownLoads.push({ ...(loads[0] as SystemLoad), title: `${hosts} hosts` });
+    ownLoads.push({
+      ...(loads[0] as SystemLoad),
+      title: shape === INTEGERS ? `${hosts} hosts` : `${hosts}, ${shape.name}`,
+    });
     const add = async (own: string, startOther: () => Promise<System>): Promise<void> => {
       systems.push(await open(own, startOther, (system) => measureLoad(system, loaded, own, isLive), loads));
     };
-    if (release !== undefined)
-      await add(release.directory, async () => {
-        const { title, http } = await release.start();
-        return { ...ownSystems(release.cluster, http, fleet, isInfluxQl)[0], title: `Ringtide ${title}` };
+    for (const build of otherBuilds)
+      await add(build.directory, async () => {
+        const { title, http } = await build.start();
+        return { ...ownSystem(build.cluster, http, fleet), title: `Ringtide ${title}`, role: build.role };
       });
     for (const peer of peers) {
       const processes = new ServerProcesses();
@@ -277,10 +259,18 @@ function compareQueries(hosts: number): Promise<object> {
     if (flags.dashboard) return { dashboard: await compareDashboards(systems, fleet, loaded.endMs, effort.turns) };
     printPeerLoads(loads);
     const load = Object.fromEntries(loads.map(({ title, ...figures }) => [title, figures]));
-    const state = isLive ? "live: a writer, a TTL, and recent and late rows after the last flush" : "flushed";
-    console.log(`\nstate: ${state}\n${flags.gzip ? "the client accepts gzip" : "responses are not compressed"}`);
-    const measure = () => compare(cluster, systems, fleet, queries);
-    return { load, queries: await (isLive ? withWriters(systems, fleet, measure) : measure()) };
+    const live = `live: ${hasWriter ? "a writer of rows and hosts, " : ""}a TTL, and recent and late rows after the last flush`;
+    console.log(`\nstate: ${isLive ? live : "flushed"}`);
+    console.log(flags.gzip ? "the client accepts gzip" : "responses are not compressed");
+    const options = {
+      effort,
+      warmUp,
+      languages,
+      writer: hasWriter ? new Writer(systems, fleet) : undefined,
+      profileDirectory: flags.profile,
+      measuresMemory: flags.memory,
+    };
+    return { load, queries: await compareFleetQueries(cluster, systems, fleet, queries, options) };
   });
 }
 
@@ -369,15 +359,15 @@ async function compareLoads(): Promise<Record<string, object>> {
 
 async function compareFleets(): Promise<Record<string, object>> {
   if (!flags.wordings && !flags.held && !flags.dashboard)
-    console.log("in parentheses, Ringtide's figure divided by the peer's");
+    console.log("in parentheses, Ringtide's figure divided by that of the column");
   const results: Record<string, object> = {};
   const sizes = flags.wordings ? "40000" : flags.dashboard ? "1000" : flags.held ? "4000" : "4000,40000,100000";
   for (const hosts of countsOf("hosts", flags.hosts ?? sizes))
-    results[hosts] = await (flags.wordings
-      ? compareWordings(hosts)
-      : flags.held
-        ? compareHeld(hosts)
-        : compareQueries(hosts));
+    if (flags.wordings) results[hosts] = await compareWordings(hosts);
+    else if (flags.held) results[hosts] = await compareHeld(hosts);
+    else
+      for (const shape of shapes)
+        results[shape === INTEGERS ? hosts : `${shape.name}-${hosts}`] = await compareQueries(hosts, shape);
   printFleetLoads(ownLoads);
   return results;
 }

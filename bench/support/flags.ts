@@ -1,9 +1,13 @@
-/** Returns the items whose names begin with one of the comma-separated values of `--only`, or all without that flag. */
-export function onlyOf<Item extends { readonly name: string }>(all: readonly Item[], list: string | undefined): Item[] {
+/** Returns the items whose names begin with one of the comma-separated values of a flag, or all without that flag. */
+export function onlyOf<Item extends { readonly name: string }>(
+  all: readonly Item[],
+  list: string | undefined,
+  flag = "only",
+): Item[] {
   const only = list?.split(",") ?? [""];
   const unknown = only.find((start) => !all.some(({ name }) => name.startsWith(start)));
   if (unknown !== undefined)
-    throw new Error(`--only: "${unknown}" is not one of ${all.map(({ name }) => name).join(", ")}`);
+    throw new Error(`--${flag}: "${unknown}" is not one of ${all.map(({ name }) => name).join(", ")}`);
   return all.filter(({ name }) => only.some((start) => name.startsWith(start)));
 }
 

@@ -1,7 +1,8 @@
 /** The senders and probes of the overload benchmark. */
 import { Agent, type RequestOptions, request } from "node:http";
 import { setTimeout } from "node:timers/promises";
-import { FIELDS, START_MS } from "./fleet/data.ts";
+import { FIELDS } from "./fleet/data.ts";
+import { START_MS } from "./fleet/times.ts";
 
 /** Telegraf's default. */
 export const TIMEOUT_MS = 5000;

@@ -24,11 +24,53 @@ export function cpuSecondsOfAll(pids: readonly number[]): number {
  * exact only while the remaining threads are idle.
  */
 export function cpuMsOfAll(pids: readonly number[]): number {
-  let nanoseconds = 0;
-  for (const pid of pids)
-    for (const thread of readdirSync(`/proc/${pid}/task`))
-      nanoseconds += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]);
-  return nanoseconds / 1e6;
+  return pids.flatMap((pid) => [...threadCpuMs(pid).values()]).reduce((sum, ms) => sum + ms, 0);
+}
+
+/** Returns the CPU time of a process's threads by their ids. */
+function threadCpuMs(pid: number): Map<string, number> {
+  const times = new Map<string, number>();
+  for (const thread of readdirSync(`/proc/${pid}/task`))
+    try {
+      times.set(thread, Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      const hasExited = code === "ENOENT" || code === "ESRCH";
+      if (!hasExited) throw error;
+    }
+  return times;
+}
+
+/** The CPU time of each thread of some processes since this object was created, at a finer resolution than 10 ms. */
+export class ThreadTimes {
+  readonly #pids: readonly number[];
+  /** By thread id. A thread that has exited keeps the time of its last sample. */
+  readonly #latestMs = new Map<string, number>();
+  readonly #initialMs: ReadonlyMap<string, number>;
+
+  constructor(pids: readonly number[]) {
+    this.#pids = pids;
+    this.sample();
+    this.#initialMs = new Map(this.#latestMs);
+  }
+
+  sample(): void {
+    for (const pid of this.#pids) for (const [thread, ms] of threadCpuMs(pid)) this.#latestMs.set(thread, ms);
+  }
+
+  get #usedMs(): number[] {
+    return Array.from(this.#latestMs, ([thread, ms]) => ms - (this.#initialMs.get(thread) ?? 0));
+  }
+
+  /** Of all threads, until the last sample. */
+  get totalMs(): number {
+    return this.#usedMs.reduce((sum, ms) => sum + ms, 0);
+  }
+
+  /** Of the busiest thread, until the last sample. */
+  get busiestMs(): number {
+    return Math.max(...this.#usedMs);
+  }
 }
 
 /** Resident memory of a process in MB. */

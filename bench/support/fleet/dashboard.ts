@@ -3,10 +3,11 @@ import { setTimeout } from "node:timers/promises";
 import { percentile } from "../figures.ts";
 import { printRounds } from "../rounds.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
-import { FIELDS, type Fleet, MINUTE_MS, START_MS, STEP_MS } from "./data.ts";
+import { FIELDS, type Fleet } from "./data.ts";
 import { checkResult } from "./measure.ts";
 import type { FleetQuery, Question } from "./queries.ts";
 import type { System } from "./system.ts";
+import { MINUTE_MS, START_MS, STEP_MS } from "./times.ts";
 
 const VIEWERS = 10;
 /** Each viewer refreshes once per round. */
@@ -125,6 +126,7 @@ class Dashboard {
     const first = Math.floor((viewer * all) / VIEWERS);
     return {
       name: "panel",
+      language: "influxql",
       kind,
       fields: FIELDS.slice(0, fields),
       hostCount,

@@ -2,8 +2,9 @@
 import { percentile, printColumns, short } from "../figures.ts";
 import { settle } from "../peers/side.ts";
 import { PATIENCE_MS } from "../watched-cluster.ts";
-import { FIELDS, type Fleet, START_MS, STEP_MS } from "./data.ts";
+import { FIELDS, type Fleet } from "./data.ts";
 import { type Effort, measureInTurns } from "./measure.ts";
+import { START_MS, STEP_MS } from "./times.ts";
 import type { RunningCluster } from "./wordings.ts";
 
 /** The fleet's time has this many parts. The queries read the last one, and the longer history has all others. */

@@ -4,18 +4,16 @@ import { influxdb, startInfluxdb } from "../peers/influxdb.ts";
 import type { Database } from "../peers/peer.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 import type { WatchedCluster } from "../watched-cluster.ts";
-import { FIELDS, type Fleet, START_MS } from "./data.ts";
+import { type Cell, FIELDS, type Fleet } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
 import type { FleetPeer } from "./peer-systems.ts";
-import { HIGH, type Question } from "./queries.ts";
+import { HIGH, isRaw, type Question } from "./queries.ts";
 import { pairTotals, type System } from "./system.ts";
 import { hostName, hostOf, tagsOf } from "./tags.ts";
 
 /* Ringtide's query languages in the fleet benchmark, and InfluxDB. All get the same lines, and answer in JSON over HTTP. */
 
 const MEASUREMENT = "root.bench.cpu";
-
-type Cell = string | number | null;
 
 interface InfluxSeries {
   readonly tags?: { readonly hostname: string };
@@ -105,8 +103,7 @@ function influxDialect({ get }: Pick<Database, "get">): Pick<System, "knows" | "
         const digest = new Digest();
         for (const { tags, columns, values } of seriesIn(text)) {
           const hostAt = columns.indexOf("hostname");
-          const isRaw = question.kind === "high" || question.kind === "last";
-          const places = question.fields.map((field, at) => (isRaw ? columns.indexOf(field) : at + 1));
+          const places = question.fields.map((field, at) => (isRaw(question) ? columns.indexOf(field) : at + 1));
           for (const row of values)
             addRow(
               digest,
@@ -132,8 +129,9 @@ function addRow(
   values: readonly (Cell | undefined)[],
 ): void {
   const number = host === undefined ? NO_HOST : hostOf(String(host));
-  for (const [field, value] of values.entries())
-    if (value !== null) digest.add(number, Number(timeMs), field, Number(value));
+  // /sql writes an INT64 as a string.
+  for (const [field, value = null] of values.entries())
+    digest.add(number, Number(timeMs), field, value !== null && field < FIELDS.length ? Number(value) : value);
 }
 
 function sqlDialect(http: HttpClient, statementOf: (question: Question) => string): Pick<System, "knows" | "ask"> {
@@ -179,25 +177,32 @@ export const influxPeerForQueries: FleetPeer = {
   start: (directory, processes) => startInfluxdb(directory, processes, LARGE_CACHE),
 };
 
-/** One cluster that is queried in SQL by tags or, with `isInfluxQl`, in InfluxQL, by tags and by path. */
-export function ownSystems(
-  cluster: WatchedCluster,
-  http: HttpClient,
-  fleet: Fleet,
-  isInfluxQl: boolean,
-): [System, ...System[]] {
-  const shared: Pick<System, "pids" | "dataDirectories" | "write" | "untilInFiles" | "prepareLiveQueries"> = {
+/** A cluster of Ringtide. It is asked in the language of each question: in SQL by tags, or in InfluxQL. */
+export function ownSystem(cluster: WatchedCluster, http: HttpClient, fleet: Fleet): System {
+  const dialects = {
+    sql: sqlDialect(http, sqlByTagsOf),
+    influxql: influxDialect({ get: (path) => http.call("GET", path) }),
+  };
+  return {
+    title: "Ringtide",
+    role: "own",
     pids: cluster.pids,
     dataDirectories: cluster.nodes.map(({ dataDirectory }) => dataDirectory),
     write: (insert) => http.call("POST", "/write?db=bench", fleet.linesOf(insert)),
     untilInFiles: () => cluster.untilInFiles(),
-    prepareLiveQueries: () => cluster.session.execute(`SET TTL TO root.bench ${2 * (Date.now() - START_MS)}`),
+    untilReadable: () => Promise.resolve(),
+    expireBefore: (timeMs) => cluster.session.execute(`SET TTL TO root.bench ${Date.now() - timeMs}`),
+    ...dialects.influxql,
+    ask: (question) => dialects[question.language].ask(question),
   };
-  if (!isInfluxQl) return [{ title: "Ringtide", ...shared, ...sqlDialect(http, sqlByTagsOf) }];
+}
+
+/** The same cluster, asked in the two wordings of SQL whatever the language of a question. */
+export function inSqlWordings(system: System, http: HttpClient): System[] {
+  const { listHosts: _, ...server } = system;
   return [
-    { title: "Ringtide, InfluxQL", ...shared, ...influxDialect({ get: (path) => http.call("GET", path) }) },
-    { title: "ALIGN BY TAGS", ...shared, ...sqlDialect(http, sqlByTagsOf) },
-    { title: "SQL by path", ...shared, ...sqlDialect(http, sqlByPathOf) },
+    { ...server, title: "ALIGN BY TAGS", ...sqlDialect(http, sqlByTagsOf) },
+    { ...server, title: "SQL by path", ...sqlDialect(http, sqlByPathOf) },
   ];
 }
 

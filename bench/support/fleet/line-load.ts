@@ -6,9 +6,16 @@ import { HttpError } from "../peers/http.ts";
 import { settle } from "../peers/side.ts";
 import { printRounds, type Round } from "../rounds.ts";
 import { inRunDirectory } from "../run-directory.ts";
-import { allocatedBytes, anonymousMb, cpuSecondsOfAll, mainThreadCpuSeconds, peakRssMb } from "../usage.ts";
-import { START_MS } from "./data.ts";
+import {
+  allocatedBytes,
+  anonymousMb,
+  cpuSecondsOfAll,
+  mainThreadCpuSeconds,
+  peakRssMb,
+  ThreadTimes,
+} from "../usage.ts";
 import type { Running, Server } from "./load-servers.ts";
+import { START_MS } from "./times.ts";
 import type { Workload } from "./variants.ts";
 
 const LABELS = {
@@ -16,6 +23,7 @@ const LABELS = {
   readableMillionsPerSecond: "M points/s, readable",
   cpuNsPerPoint: "CPU ns per point",
   eventLoopNsPerPoint: "event loop CPU ns per point",
+  busiestThreadNsPerPoint: "busiest thread's CPU ns per point",
   peakMb: "peak resident memory, MiB",
   peakAnonymousMb: "the same without mapped files, MiB",
   directoryMb: "data directory, MB",
@@ -31,7 +39,7 @@ type Figures = Round<keyof typeof LABELS>;
 
 type FiguresWhileRunning = Omit<Figures, "stoppedDirectoryMb">;
 
-const MEMORY_SAMPLE_MS = 100;
+const SAMPLE_MS = 100;
 /** Ringtide truncates its log up to a second after a flush, so an immediate stop would measure either of two sizes. */
 const IDLE_BEFORE_STOP_MS = 3000;
 const RETRY_MS = 100;
@@ -104,10 +112,13 @@ async function measure(running: Running, { bodies, points }: Workload, senders: 
   const eventLoopSeconds = (): number => pids.reduce((sum, pid) => sum + mainThreadCpuSeconds(pid), 0);
   const nsPerPoint = (seconds: number): number => (seconds * 1e9) / points;
   const before = { cpu: cpuSecondsOfAll(pids), eventLoop: eventLoopSeconds(), internals: await running.internals?.() };
+  // A peer's runtime moves work between threads, so its busiest thread would say nothing.
+  const threads = before.internals && new ThreadTimes(pids);
   let peakAnonymousMb = 0;
   const timer = setInterval(() => {
+    threads?.sample();
     peakAnonymousMb = Math.max(peakAnonymousMb, ...pids.map(anonymousMb));
-  }, MEMORY_SAMPLE_MS);
+  }, SAMPLE_MS);
   try {
     const senderBefore = cpuSecondsOfAll([process.pid]);
     const startedMs = performance.now();
@@ -119,12 +130,14 @@ async function measure(running: Running, { bodies, points }: Workload, senders: 
     const memtableBytes = (await running.internals?.())?.memtableBytes;
     await settle(running);
     const internals = await running.internals?.();
+    threads?.sample();
     const logBytes = internals && before.internals && internals.logWrittenBytes - before.internals.logWrittenBytes;
     return {
       millionsPerSecond: points / acknowledgedMs / 1000,
       readableMillionsPerSecond: points / readableMs / 1000,
       cpuNsPerPoint: nsPerPoint(cpuSecondsOfAll(pids) - before.cpu),
       eventLoopNsPerPoint: internals && nsPerPoint(eventLoopSeconds() - before.eventLoop),
+      busiestThreadNsPerPoint: threads && nsPerPoint(threads.busiestMs / 1000),
       peakMb: Math.max(...pids.map(peakRssMb)),
       peakAnonymousMb,
       directoryMb: directoryMbOf(running),

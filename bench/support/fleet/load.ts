@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import { printColumns, short } from "../figures.ts";
 import { settle } from "../peers/side.ts";
 import { allocatedBytes, cpuSecondsOfAll, namesIn, peakRssMb, rssMb } from "../usage.ts";
-import { FIELDS, type Fleet } from "./data.ts";
+import type { Fleet } from "./data.ts";
 import { isUnflushed, makeLive } from "./live.ts";
 import { METRICS_DISK_DELAY_MS } from "./peer-systems.ts";
 import type { System } from "./system.ts";
@@ -66,8 +66,12 @@ const sumOf = (sizes: ReadonlyMap<string, number>): number => sizes.values().red
  * after the flush and the measurement.
  */
 export async function measureLoad(system: System, fleet: Fleet, directory: string, isLive: boolean): Promise<Load> {
-  const inserts = Array.from(fleet.inserts()).filter((insert) => !(isLive && isUnflushed(fleet, insert)));
-  const points = inserts.reduce((sum, { hosts }) => sum + hosts.length * FIELDS.length, 0);
+  const inserts = Array.from(fleet.inserts()).filter((insert) => {
+    // A system without a TTL does not get the rows that it would have to hide.
+    if (fleet.isExpired(insert.timeMs)) return system.expireBefore !== undefined;
+    return !(isLive && isUnflushed(fleet, insert));
+  });
+  const points = inserts.reduce((sum, insert) => sum + fleet.pointsOf(insert), 0);
   const [name, pattern] = Object.entries(DATA_FILES).find(([title]) => system.title.startsWith(title)) ?? [];
   const isOwn = name === "Ringtide";
   const written = new Map<string, number>();
@@ -79,7 +83,10 @@ export async function measureLoad(system: System, fleet: Fleet, directory: strin
   const before = cpuSecondsOfAll(system.pids);
   const timer = isOwn ? setInterval(look, POLL_MS) : undefined;
   try {
-    for (const insert of inserts) await system.write(insert);
+    for (const insert of inserts) {
+      if (insert.hosts[0] === 0 && fleet.shape.flushTimesMs?.includes(insert.timeMs)) await system.untilInFiles();
+      await system.write(insert);
+    }
     await settle(system);
   } finally {
     clearInterval(timer);

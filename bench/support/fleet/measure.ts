@@ -1,15 +1,20 @@
+import { setTimeout } from "node:timers/promises";
 import { cpuMsPerCall } from "../cpu-per-call.ts";
 import { gzip } from "../peers/http.ts";
-import { cpuSecondsOfAll } from "../usage.ts";
+import { cpuSecondsOfAll, ThreadTimes } from "../usage.ts";
 import type { Fleet } from "./data.ts";
 import { type Digest, expectedOf } from "./digest.ts";
-import { type FleetQuery, type Question, queriesOf, questionsOf } from "./queries.ts";
+import type { Writer } from "./live.ts";
+import { type FleetQuery, type Language, type Question, queriesOf, questionsOf } from "./queries.ts";
 import type { System } from "./system.ts";
 
-export function checkResult(fleet: Fleet, question: Question, { text: found }: Digest): void {
-  const expected = expectedOf(fleet, question).text;
-  if (found !== expected)
-    throw new Error(`wrong result for hosts ${question.hosts ?? "all"}: ${found}, expected ${expected}`);
+function checkDigest(question: Question, found: Digest, expected: Digest): void {
+  if (found.text !== expected.text)
+    throw new Error(`wrong result for hosts ${question.hosts ?? "all"}: ${found.text}, expected ${expected.text}`);
+}
+
+export function checkResult(fleet: Fleet, question: Question, found: Digest): void {
+  checkDigest(question, found, expectedOf(fleet, question));
 }
 
 /** Returns a function that runs the query. It checks each result for a few hosts, and the first for all hosts. */
@@ -38,7 +43,7 @@ interface Run {
   readonly title: string;
   readonly pids: readonly number[];
   /** Undefined if the system does not support the query. */
-  readonly ask: (() => Promise<void>) | undefined;
+  readonly ask: (() => Promise<unknown>) | undefined;
 }
 
 /** Measures the runs in turns. A failure is printed, and ends only that run. */
@@ -59,50 +64,139 @@ export async function measureInTurns(all: readonly Run[], { turns, cpuMs }: Effo
   return runs.map(({ outcome }) => outcome);
 }
 
-export function measureQuery(
+/** Runs `measure` for each system that supports the query, one after the other. A failure is printed. */
+async function outcomesOf(
+  systems: readonly System[],
+  query: FleetQuery,
+  measure: (system: System) => Promise<readonly number[]>,
+): Promise<Outcome[]> {
+  const outcomes: Outcome[] = [];
+  for (const system of systems)
+    try {
+      outcomes.push(system.knows(query) ? await measure(system) : "not supported");
+    } catch (error) {
+      console.error(`FAILED: ${query.name} in ${query.language} on ${system.title}: ${error}`);
+      outcomes.push("FAILED");
+    }
+  return outcomes;
+}
+
+/** The scheduler accounts for a running thread only at its next tick, so a thread must have stopped before it is read. */
+const TICK_MS = 5;
+
+/**
+ * Asks each system the same `count` questions while nothing is written, and checks every result. Returns the mean CPU
+ * time of each system.
+ */
+function measureChecked(
+  systems: readonly System[],
+  fleet: Fleet,
+  query: FleetQuery,
+  count: number,
+): Promise<Outcome[]> {
+  const questions = Array.from({ length: count }, questionsOf(fleet, query));
+  const expected: Digest[] = [];
+  // The questions over all hosts are all the same.
+  for (const question of questions)
+    expected.push((question.hosts === undefined ? expected[0] : undefined) ?? expectedOf(fleet, question));
+  const measure = async (system: System): Promise<number[]> => {
+    const digests: (() => Digest)[] = [];
+    const threads = new ThreadTimes(system.pids);
+    for (const question of questions) digests.push(await system.ask(question));
+    await setTimeout(TICK_MS);
+    threads.sample();
+    for (const [i, digest] of digests.entries()) checkDigest(questions[i] as Question, digest(), expected[i] as Digest);
+    return [threads.totalMs / count];
+  };
+  return outcomesOf(systems, query, async (system) => {
+    try {
+      return await measure(system);
+    } catch (error) {
+      if (system.newHostDelayMs === undefined || fleet.currentHosts === fleet.hosts) throw error;
+      console.log(`${system.title} may not show a new host yet, and repeats ${query.name}: ${error}`);
+      await setTimeout(system.newHostDelayMs);
+      return measure(system);
+    }
+  });
+}
+
+const FIRST_RUNS = { allHosts: 3, fewHosts: 50 };
+const FINAL_CHECKS = { allHosts: 1, fewHosts: 50 };
+
+/** Returns the mean CPU time of the first runs of a query, which find cold caches and code that is not compiled yet. */
+export function measureFirstRuns(systems: readonly System[], fleet: Fleet, query: FleetQuery): Promise<Outcome[]> {
+  const runs = query.hostCount === undefined ? FIRST_RUNS.allHosts : FIRST_RUNS.fewHosts;
+  const reporting = systems.map((system): System => {
+    let isReported = false;
+    const ask: System["ask"] = async (question) => {
+      const before = gzip.responses;
+      const digest = await system.ask(question);
+      if (gzip.responses > before && !isReported) {
+        console.log(`${system.title} compresses its responses to ${query.name}`);
+        isReported = true;
+      }
+      return digest;
+    };
+    return { ...system, ask };
+  });
+  // Other hosts than in the later rounds, so that those do not find them in a cache.
+  return measureChecked(reporting, fleet, { ...query, name: `first ${query.name}` }, runs);
+}
+
+/**
+ * Measures a warm query, during writes if there is a writer. The peers show a row only some time after acknowledging
+ * it, so the results are checked afterward, when every system has all rows.
+ */
+export async function measureQuery(
   systems: readonly System[],
   fleet: Fleet,
   query: FleetQuery,
   effort: Effort,
+  writer: Writer | undefined,
 ): Promise<Outcome[]> {
-  const runs = systems.map((system) => ({
-    title: `${query.name} on ${system.title}`,
-    pids: system.pids,
-    ask: system.knows(query) ? askerOf(system, fleet, query) : undefined,
-  }));
-  return measureInTurns(runs, effort);
+  const runs = systems.map((system): Run => {
+    const next = questionsOf(fleet, query);
+    const ask = system.knows(query) ? () => system.ask(next()) : undefined;
+    return { title: `${query.name} in ${query.language} on ${system.title}`, pids: system.pids, ask };
+  });
+  const measure = (): Promise<Outcome[]> => measureInTurns(runs, effort);
+  const outcomes = await (writer === undefined ? measure() : writer.during(measure));
+  const checks = query.hostCount === undefined ? FINAL_CHECKS.allHosts : FINAL_CHECKS.fewHosts;
+  const checked = await measureChecked(systems, fleet, query, checks);
+  return outcomes.map((outcome, i) => (checked[i] === "FAILED" ? "FAILED" : outcome));
 }
 
-/** The kernel counts CPU time in steps of 10 ms, so a query of a few hosts needs many runs. */
-const FIRST_RUNS = { allHosts: 3, fewHosts: 50 };
+/** Keeps the work that follows a write out of the next query's time. */
+const AFTER_WRITE_MS = 100;
 
-/** Returns the mean CPU time of the first runs of a query, which find cold caches and code that is not compiled yet. */
-export async function measureFirstRuns(
+/** In each round, adds a host and measures the next query of each system. Its result must include that host. */
+export async function measureAfterNewHost(
   systems: readonly System[],
   fleet: Fleet,
   query: FleetQuery,
+  turns: number,
+  writer: Writer,
 ): Promise<Outcome[]> {
-  const runs = query.hostCount === undefined ? FIRST_RUNS.allHosts : FIRST_RUNS.fewHosts;
-  const outcomes: Outcome[] = [];
-  for (const system of systems) {
-    if (!system.knows(query)) {
-      outcomes.push("not supported");
-      continue;
-    }
-    // Other hosts than in the later rounds, so that those do not find them in a cache.
-    const ask = askerOf(system, fleet, { ...query, name: `first ${query.name}` });
-    const before = cpuSecondsOfAll(system.pids);
-    const gzipBefore = gzip.responses;
-    try {
-      for (let run = 0; run < runs; run++) await ask();
-      if (gzip.responses > gzipBefore) console.log(`${system.title} compresses its responses to ${query.name}`);
-      outcomes.push([(1000 * (cpuSecondsOfAll(system.pids) - before)) / runs]);
-    } catch (error) {
-      console.error(`FAILED: ${query.name} on ${system.title}: ${error}`);
-      outcomes.push("FAILED");
-    }
+  const rounds: Outcome[][] = [];
+  for (let turn = 0; turn < turns; turn++) {
+    await writer.addHost();
+    await setTimeout(AFTER_WRITE_MS);
+    rounds.push(await measureChecked(systems, fleet, query, 1));
   }
-  return outcomes;
+  return systems.map((_, i) => {
+    const own = rounds.map((round) => round[i] as Outcome);
+    return own.find((outcome) => typeof outcome === "string") ?? (own.flat() as number[]);
+  });
+}
+
+const IDLE_MS = 1000;
+
+/** Returns the CPU time that each system uses in a second without requests. It is part of every other figure. */
+export async function measureIdle(systems: readonly System[]): Promise<Outcome[]> {
+  const all = systems.map(({ pids }) => new ThreadTimes(pids));
+  await setTimeout(IDLE_MS);
+  for (const threads of all) threads.sample();
+  return all.map(({ totalMs }) => [totalMs]);
 }
 
 const COUNTED_QUERIES = 200;
@@ -115,9 +209,10 @@ const QUERIES_PER_TURN = 100;
 export async function measureWarmUp(
   systems: readonly System[],
   fleet: Fleet,
+  language: Language,
   warmUp: number,
 ): Promise<Map<string, Outcome[]>> {
-  const query = { ...(queriesOf(fleet.endMs)[0] as FleetQuery), name: "warm-up" };
+  const query = { ...(queriesOf(fleet, language)[0] as FleetQuery), name: "warm-up" };
   const askers = systems.map((system) => ({ pids: system.pids, ask: askerOf(system, fleet, query) }));
   const measure = async (): Promise<Outcome[]> => {
     const runs = askers.map((asker) => ({ ...asker, cpuSeconds: 0 }));

@@ -2,7 +2,7 @@ import { pathOf } from "../peers/http.ts";
 import type { Database, DatabasePeer, TimeRange } from "../peers/peer.ts";
 import { type CommitMode, questdb } from "../peers/questdb.ts";
 import { type Series, victoriaMetrics } from "../peers/victoria-metrics.ts";
-import { FIELDS, type Fleet, STEP_MS } from "./data.ts";
+import { type Cell, FIELDS, type Fleet } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
 import { HIGH, type Question } from "./queries.ts";
 import { pairTotals, type System, type Totals } from "./system.ts";
@@ -10,7 +10,7 @@ import { hostName, hostOf, tagsOf } from "./tags.ts";
 
 /** A peer, with the queries in its language. */
 export interface FleetPeer extends DatabasePeer {
-  dialect(database: Database, fleet: Fleet): Pick<System, "knows" | "ask">;
+  dialect(database: Database, fleet: Fleet): Pick<System, "knows" | "ask" | "newHostDelayMs">;
   /** Returns the totals of each field over all hosts. */
   totalsOf(database: Database, measurement: string, fields: readonly string[], range: TimeRange): Promise<Totals[]>;
   /** How long after `untilInFiles` the points may still be only in memory. */
@@ -33,7 +33,10 @@ function metricsPathOf({ kind, fields, hosts, fromMs, toMs, windowMs }: Question
 }
 
 const metricsDialect: FleetPeer["dialect"] = (database, fleet) => ({
-  knows: ({ kind }) => kind !== "high",
+  // If its own timer flushes a new series before we do, it resets the cache of tag filters only every 10 to 11 s.
+  newHostDelayMs: 12_000,
+  // It has no rows and no texts. The last values of a host's series are its last row only if that row is complete.
+  knows: ({ kind }) => kind !== "high" && !(kind === "last" && (fleet.shape.hasNulls || fleet.shape.hasTexts)),
   async ask(question) {
     const text = await database.get(metricsPathOf(question));
     return () => {
@@ -42,7 +45,8 @@ const metricsDialect: FleetPeer["dialect"] = (database, fleet) => ({
         const host = metric.hostname === undefined ? NO_HOST : hostOf(metric.hostname);
         const field = FIELDS.indexOf(metric.__name__?.slice("cpu_".length) ?? "");
         // last_over_time does not return the time of the point.
-        if (value !== undefined) digest.add(host, fleet.endMs - STEP_MS, field, Number(value[1]));
+        if (value !== undefined)
+          digest.add(host, fleet.timestampOf(fleet.lastMsOf(host), host), field, Number(value[1]));
         for (const [end, number] of values)
           digest.add(host, Math.round(end * 1000) + 1 - question.windowMs, field, Number(number));
       }
@@ -64,8 +68,8 @@ const metricsTotals: FleetPeer["totalsOf"] = async (database, measurement, field
 
 const OTHER_TAGS = tagsOf(0).flatMap(([key]) => (key === "hostname" ? [] : [key]));
 
-function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question, hasAllTags: boolean): string {
-  const columns = `timestamp, hostname, ${[...fields, ...(hasAllTags ? OTHER_TAGS : [])]}`;
+function questSqlOf({ language, kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
+  const columns = `timestamp, hostname, ${[...fields, ...(language === "influxql" ? OTHER_TAGS : [])]}`;
   const ofHosts = hosts === undefined ? "" : ` AND hostname IN (${hosts.map((host) => `'${hostName(host)}'`)})`;
   const from = `FROM cpu WHERE timestamp >= ${fromMs}000 AND timestamp < ${toMs}000${ofHosts}`;
   const windows = `${fields.map((field) => `${kind}(${field})`)} ${from} SAMPLE BY ${windowMs / 1000}s`;
@@ -81,16 +85,16 @@ function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Ques
   }
 }
 
-const questDialect = (database: Database, hasAllTags: boolean): ReturnType<FleetPeer["dialect"]> => ({
+const questDialect: FleetPeer["dialect"] = (database) => ({
   knows: () => true,
   async ask(question) {
-    const text = await database.get(pathOf("/exec", { query: questSqlOf(question, hasAllTags) }));
+    const text = await database.get(pathOf("/exec", { query: questSqlOf(question) }));
     return () => {
       const digest = new Digest();
-      for (const [time, ...cells] of JSON.parse(text).dataset as readonly [string, ...(string | number)[]][]) {
+      for (const [time, ...cells] of JSON.parse(text).dataset as readonly [string, ...Cell[]][]) {
         const timeMs = Date.parse(time);
         const host = question.kind === "max" ? NO_HOST : hostOf(String(cells.shift()));
-        for (const field of question.fields.keys()) digest.add(host, timeMs, field, Number(cells[field]));
+        for (const field of question.fields.keys()) digest.add(host, timeMs, field, cells[field] ?? null);
       }
       return digest;
     };
@@ -109,23 +113,19 @@ export const metricsPeer: FleetPeer = {
   diskDelayMs: METRICS_DISK_DELAY_MS,
 };
 
-/** With `hasAllTags`, raw rows have all ten tags, like those of `SELECT *` in InfluxQL. */
-export function questPeer(jar: string | undefined, commitMode: CommitMode, hasAllTags = false): FleetPeer {
-  return {
-    ...questdb(jar, commitMode),
-    dialect: (database) => questDialect(database, hasAllTags),
-    totalsOf: questTotals,
-  };
+export function questPeer(jar: string | undefined, commitMode: CommitMode): FleetPeer {
+  return { ...questdb(jar, commitMode), dialect: questDialect, totalsOf: questTotals };
 }
 
 export function peerSystem(peer: FleetPeer, database: Database, pids: readonly number[], fleet: Fleet): System {
   return {
     title: peer.title,
+    role: "peer",
     pids,
     dataDirectories: [database.dataDirectory],
     write: (insert) => database.write(fleet.linesOf(insert)),
     untilInFiles: () => database.untilInFiles(),
-    prepareLiveQueries: () => database.untilReadable(),
+    untilReadable: () => database.untilReadable(),
     ...peer.dialect(database, fleet),
   };
 }

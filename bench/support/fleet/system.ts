@@ -19,12 +19,18 @@ export function pairTotals(cells: readonly unknown[]): Totals[] {
 /** A running database in the fleet benchmark. */
 export interface System {
   readonly title: string;
+  /** `cluster` is this build with another number of nodes than the first system. */
+  readonly role: "own" | "cluster" | "release" | "peer";
   readonly pids: readonly number[];
   readonly dataDirectories: readonly string[];
   write(insert: Insert): Promise<unknown>;
   untilInFiles(): Promise<void>;
-  /** Waits until acknowledged rows are readable, without a flush if possible. Ringtide also gets a TTL that hides nothing. */
-  prepareLiveQueries(): Promise<unknown>;
+  /** Waits until acknowledged rows are readable, without a flush if possible. */
+  untilReadable(): Promise<unknown>;
+  /** How long after `untilReadable` a cache may still hide a new host. */
+  readonly newHostDelayMs?: number;
+  /** Sets a TTL that now hides the rows before this time. No peer has a TTL for single rows. */
+  readonly expireBefore?: (timeMs: number) => Promise<unknown>;
   knows(query: FleetQuery): boolean;
   /** Resolves when the whole result has arrived. The returned function computes its digest. */
   ask(question: Question): Promise<() => Digest>;

@@ -1,7 +1,8 @@
 /** The data of `fleet --load-only`: TSBS cpu-only, and variants that are harder to ingest. */
 import { gaussian, seeded } from "../data-kinds.ts";
-import { FIELDS, nanosecondsOf, START_MS, STEP_MS } from "./data.ts";
+import { FIELDS, nanosecondsOf } from "./data.ts";
 import { tagSetOf } from "./tags.ts";
+import { START_MS, STEP_MS } from "./times.ts";
 
 /**
  * - percent: an integer random walk in [0, 100]

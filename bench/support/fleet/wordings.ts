@@ -5,9 +5,10 @@ import { percentile, printColumns, short } from "../figures.ts";
 import type { HttpClient } from "../peers/http.ts";
 import { settle } from "../peers/side.ts";
 import { PATIENCE_MS, type WatchedCluster } from "../watched-cluster.ts";
-import { FIELDS, type Fleet, type Insert, START_MS, STEP_MS } from "./data.ts";
+import { FIELDS, type Fleet, type Insert } from "./data.ts";
 import { type Effort, measureInTurns } from "./measure.ts";
 import { hostOf, tagsOf } from "./tags.ts";
+import { START_MS, STEP_MS } from "./times.ts";
 
 export const LAYOUTS = ["flushed", "unflushed", "late", "kinds"] as const;
 export type Layout = (typeof LAYOUTS)[number];
