@@ -1,5 +1,5 @@
 import type { PathPattern } from "@ringtide/common";
-import type { DataType, LogicalType, RowLayout } from "@ringtide/tsfile";
+import type { DataType, KnownPath, LogicalType, RowLayout } from "@ringtide/tsfile";
 
 /** String key-value pairs. In a stored series they are sorted by key, never empty, and shared with other series. */
 export type Pairs = ReadonlyMap<string, string>;
@@ -118,7 +118,7 @@ export interface OwnSchema extends SchemaView {
   /** The paths of all devices, unsorted. An iteration may go on while devices are added and removed. */
   devicePaths(): Iterable<string>;
   /** `deviceIdOf` returns undefined unless all series of the layout exist with matching types. */
-  readonly rowTargets: { deviceIdOf(device: string, layout: RowLayout): number | undefined };
+  readonly rowTargets: { deviceIdOf(device: string, layout: RowLayout, known?: KnownPath): number | undefined };
 }
 
 /** Says which devices may expire; see `ReplicaStorage.findEmptyDevices`. */

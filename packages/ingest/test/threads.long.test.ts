@@ -4,7 +4,7 @@ import { beforeAll, expect, it } from "vitest";
 import { BodyWrite } from "../src/lines/body.ts";
 import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
-import { PARSE_PIECE } from "../src/lines/parse-task.ts";
+import { PARSE_PIECE, type parseOnThread } from "../src/lines/parse-task.ts";
 import { RecentLines } from "../src/lines/recent-lines.ts";
 import type { Report } from "../src/lines/report.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
@@ -38,6 +38,7 @@ beforeAll(async () => {
     isLast: true,
     maxBatchBytes: 2 ** 20,
     cacheBytes: 2 ** 20,
+    paths: { receiver: 0, newSender: 0 },
   });
 });
 
@@ -48,6 +49,13 @@ class Port {
   fatalTask = 0;
   /** How long each task waits for a thread. */
   queueMs = 1;
+  /** How long each task runs. */
+  delayMs = 0;
+  /** The number of the task whose output is lost, although its thread lives on. */
+  lostTask = 0;
+  caller = caller;
+  /** The number of paths that each task has sent to the event loop. */
+  readonly sentPaths: number[] = [];
   readonly signals: (AbortSignal | undefined)[] = [];
   writer = new BatchWriter(node.host, "line");
   readonly #database: string;
@@ -66,7 +74,11 @@ class Port {
         this.signals.push(options?.signal);
         await sleep(node.host.clock, this.queueMs);
         if (++this.tasks === this.fatalTask) throw new RingtideError("INTERNAL", "the worker thread ended");
-        return inline.run(task, input, options);
+        const output = await inline.run(task, input, options);
+        await sleep(node.host.clock, this.delayMs);
+        if (this.tasks === this.lostTask) throw new RingtideError("INTERNAL", "the output could not be cloned");
+        this.sentPaths.push((output as ReturnType<typeof parseOnThread>).update.paths.length);
+        return output;
       },
       close: () => inline.close(),
     };
@@ -75,7 +87,7 @@ class Port {
       yield utf8Bytes(lines.join("\n"));
     }
     const parts = { host, cache: this.#cache, recentLines: () => this.#recent, writer: this.writer };
-    return node.run(new BodyWrite(parts, caller, new ExportFile(this.#database, ""), "ns").run(chunks()));
+    return node.run(new BodyWrite(parts, this.caller, new ExportFile(this.#database, ""), "ns").run(chunks()));
   }
 }
 
@@ -222,4 +234,51 @@ it("cancels the queued task of a request that has timed out", async () => {
   port.queueMs = 5000;
   await expect(port.write([GAP, "m v=1"])).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
   expect(port.signals.map((signal) => signal?.aborted)).toEqual([true]);
+});
+
+/** A comment that makes a body large enough for a thread. */
+const PADDING = `#${"-".repeat(100_000)}`;
+
+it("sends a path to the event loop once, and finds its device after it was dropped", async () => {
+  const port = new Port("numbered", true);
+  for (const time of [1, 2]) await port.write([PADDING, `a v=1 ${time}000000`, `b v=2 ${time}000000`]);
+  await node.sql("DELETE TIMESERIES root.numbered.a.v");
+  for (const time of [3, 4]) await port.write([PADDING, `c v=3 ${time}000000`, `a v="new" ${time}000000`]);
+  expect(port.sentPaths).toEqual([2, 0, 1, 0]);
+  expect(await node.values("root.numbered")).toEqual({ "a.v": ["new", "new"], "b.v": [2, 2], "c.v": [3, 3] });
+});
+
+it("checks the privileges on a path that another user's request has numbered", async () => {
+  const port = new Port("guarded", true);
+  for (const time of [1, 2]) await port.write([PADDING, `hers v=1 ${time}000000`, `other v=1 ${time}000000`]);
+  await node.sql("CREATE USER anna 'first password'");
+  await node.sql("GRANT USER anna PRIVILEGES INSERT_TIMESERIES ON root.guarded.hers");
+  const logIn = { user: "anna", password: "first password", from: "client:2", endpoint: "influx" } as const;
+  port.caller = { node: caller.node, principal: await node.run(caller.node.sessions.logIn(logIn)) };
+  const report = await port.write([PADDING, "hers v=2 3000000", "other v=2 3000000"]);
+  expect(report).toMatchObject({ points: 1, first: [{ origin: 3, code: "NO_PERMISSION" }] });
+  expect(port.sentPaths).toEqual([2, 0, 0]);
+  expect(await node.values("root.guarded")).toEqual({ "hers.v": [1, 1, 2], "other.v": [1, 1] });
+});
+
+it("keeps the numbers from a task whose request has timed out", async () => {
+  const port = new Port("late", true);
+  port.delayMs = 5000;
+  await expect(port.write([PADDING, "a v=1 1000000"])).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
+  await node.run(sleep(node.host.clock, 5000));
+  port.delayMs = 0;
+  await port.write([PADDING, "b v=2 1000000", "a v=1 1000000"]);
+  expect(port.sentPaths).toEqual([1, 1]);
+  expect(await node.values("root.late")).toEqual({ "a.v": [1], "b.v": [2] });
+});
+
+it("writes no row to another path after the output of a task was lost", async () => {
+  const port = new Port("lost", true);
+  port.lostTask = 2;
+  const lines = [PADDING, "b v=2 1000000", "c v=3 1000000"];
+  await port.write([PADDING, "a v=1 1000000"]);
+  await expect(port.write(lines.slice(0, 2))).rejects.toMatchObject({ code: "INTERNAL" });
+  await expect(port.write(lines)).rejects.toMatchObject({ code: "INTERNAL" });
+  expect(await port.write(lines)).toMatchObject({ points: 2 });
+  expect(await node.values("root.lost")).toEqual({ "a.v": [1], "b.v": [2], "c.v": [3] });
 });

@@ -76,6 +76,7 @@ export function clusterOptions(
     compactionMaxBytes: config.compactionMaxBytes,
     compactionQuietMs: Math.min(COMPACTION_QUIET_MS, config.expiryIntervalMs),
     indexCacheBytes: memoryShares(config).indexCacheBytes,
+    numberedPathsBytes: memoryShares(config).nameCacheBytes,
     compactionBytesPerSecond: config.compactionBytesPerSecond,
     expiryIntervalMs: config.expiryIntervalMs,
     undoMs: config.undoHours * 3_600_000,

@@ -103,9 +103,10 @@ export * from "./last-changes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
-export { RowBatch } from "./row-batch/batch.ts";
+export { type KnownPath, RowBatch } from "./row-batch/batch.ts";
 export { RowBuilder } from "./row-batch/builder.ts";
 export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";
+export { PathReceiver, PathSender, type PathUpdate } from "./row-batch/path-numbers.ts";
 export { RowBatchReader, RowBatchWriter, readWidths, writeWidths } from "./row-batch/wire.ts";
 export { anyLayoutOf, isSendable, layoutOf, type RowLayout } from "./row-layout.ts";
 export {

@@ -122,6 +122,8 @@ export interface ClusterOptions {
   readonly logCloseBytes: number;
   /** Memory for the indexes of data files. */
   readonly indexCacheBytes: number;
+  /** The memory of the paths that this node has numbered for all leaders together. */
+  readonly numberedPathsBytes: number;
   /** The number of similarly sized files that are compacted into one. */
   readonly compactionFiles: number;
   readonly compactionMaxBytes: number;

@@ -1,6 +1,7 @@
 import type { GroupNumber } from "@ringtide/common";
 import { RingtideError } from "@ringtide/common";
 import type { SharedInserts } from "@ringtide/engine";
+import type { KnownPath } from "@ringtide/tsfile";
 
 /** The types of requests to a group's leader. The numbers are sent between nodes and must never change. */
 export const RequestKind = {
@@ -45,6 +46,8 @@ export interface GroupRequest {
   readonly payload: Uint8Array;
   /** Replaces the payload if the coordinator is on the leader's node, which saves encoding and decoding the paths. */
   readonly shared?: SharedInserts;
+  /** The paths for the numbers in the payload of a forwarded shared entry. */
+  readonly numbered?: readonly KnownPath[] | undefined;
   /** True when the writer may name series by their aliases. */
   readonly aliasesCount?: boolean | undefined;
 }

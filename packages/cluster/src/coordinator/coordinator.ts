@@ -11,8 +11,9 @@ import {
   RingtideError,
   randomId,
   sleep,
+  supports,
 } from "@ringtide/common";
-import { encodeCommand, type FeedNews, type SharedInserts } from "@ringtide/engine";
+import type { FeedNews, SharedInserts } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
 import type { GroupPort } from "../base/group-port.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -214,12 +215,16 @@ export class Coordinator {
 
   /** Makes a single attempt at the known leader. */
   async writeShared(group: GroupNumber, shared: SharedInserts, deadline: Deadline): Promise<Applied> {
+    const { self, transport, metaState, options } = this.#parts;
     const leader = this.#leaders.liveLeaderOf(group);
     if (leader === 0) throw new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`);
-    const request = { group, kind: RequestKind.WRITE, session: 0, sequence: 0 };
-    if (leader === this.#parts.self) return this.serve({ ...request, payload: NO_PAYLOAD, shared }, deadline.leftMs);
-    const payload = encodeCommand(undefined, { kind: "insertBatches", inserts: shared.inserts }, shared.epoch);
-    return this.#requestAt(leader, { ...request, payload }, deadline.leftMs, true);
+    if (leader === self) {
+      const request = { group, kind: RequestKind.WRITE, session: 0, sequence: 0, payload: NO_PAYLOAD, shared };
+      return this.serve(request, deadline.leftMs);
+    }
+    const peers = Math.max(1, metaState.members.length - 1);
+    const numberedBytes = supports(metaState, "numberedPaths") ? options.numberedPathsBytes / peers : undefined;
+    return transport.forwarder(leader, group).sendShared(group, shared, numberedBytes, deadline.leftMs);
   }
 
   /** If a peer is unreachable, ends the attempts that wait for it, so that they are retried at other members. */

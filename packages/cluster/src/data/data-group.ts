@@ -322,7 +322,7 @@ export class DataGroup implements GroupReplica {
   }
 
   async #writeShared(request: GroupRequest, timeoutMs: number): Promise<Applied> {
-    const shared = request.shared ?? readShared(request.payload);
+    const shared = request.shared ?? readShared(request);
     this.#requireSlots(shared);
     return this.#writes.proposeShared(shared, timeoutMs);
   }

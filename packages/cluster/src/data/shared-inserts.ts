@@ -8,7 +8,8 @@ import {
   type OwnSchema,
   type SharedInserts,
 } from "@ringtide/engine";
-import { RowBatch } from "@ringtide/tsfile";
+import type { RowBatch } from "@ringtide/tsfile";
+import type { GroupRequest } from "../base/request.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import type { Effects } from "./schema-changes.ts";
 import type { SeriesLimits } from "./series-limit.ts";
@@ -34,8 +35,8 @@ interface Sifted extends Effects {
 }
 
 /** Validates the payload for a shared entry. */
-export function readShared(payload: Uint8Array): SharedInserts {
-  const { request, epoch, write } = decodeWrite(payload);
+export function readShared({ payload, numbered }: GroupRequest): SharedInserts {
+  const { request, epoch, write } = decodeWrite(payload, numbered);
   if (write.kind === "insertBatches" && request === undefined) return { epoch, inserts: write.inserts };
   throw new RingtideError("FRAME_MALFORMED", "the inserts of a shared entry must have their own request ids");
 }
@@ -52,7 +53,7 @@ export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): 
     if (tenantsWithoutSpace && batch.devices.some((device) => tenantsWithoutSpace.has(tenantOf(device)))) continue;
     const newRows: number[] = [];
     const devices = batch.devices.map((path, row) => {
-      const id = rules.schema.rowTargets.deviceIdOf(path, batch.layoutAt(row));
+      const id = rules.schema.rowTargets.deviceIdOf(path, batch.layoutAt(row), batch.known[row]);
       if (id === undefined) newRows.push(row);
       return id ?? path;
     });
@@ -60,7 +61,7 @@ export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): 
     const created = newRows.length === 0 ? [] : createdBy(batch.select(newRows), rules);
     if (created === undefined) continue;
     for (const path of created) creates.add(path);
-    taken.push({ ...insert, batch: new RowBatch(devices, batch.formats, batch.starts, batch.memory) });
+    taken.push({ ...insert, batch: batch.withDevices(devices) });
     places.push(place);
   }
   const spans = { [Symbol.iterator]: () => spansOf(places.map((place) => inserts[place] as BatchInsert)) };

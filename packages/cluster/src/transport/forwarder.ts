@@ -1,4 +1,6 @@
 import {
+  ByteReader,
+  ByteWriter,
   type Clock,
   type ErrorCode,
   type GroupNumber,
@@ -8,8 +10,10 @@ import {
   RingtideError,
   type Timer,
 } from "@ringtide/common";
+import { encodeCommand, type SharedInserts } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, ForwardRequest, ForwardResponse, type Init } from "@ringtide/proto";
-import { type Applied, type GroupRequest, requestKindOf } from "../base/request.ts";
+import { type KnownPath, PathReceiver, PathSender, type PathUpdate } from "@ringtide/tsfile";
+import { type Applied, type GroupRequest, RequestKind, requestKindOf } from "../base/request.ts";
 import { errorFromWire, errorToWire } from "./error-wire.ts";
 
 interface Pending {
@@ -22,6 +26,12 @@ interface Pending {
   readonly timer: Timer;
 }
 
+/** The numbers of paths are valid only on one stream. */
+interface OpenStream {
+  readonly stream: MessageStream;
+  readonly paths: PathSender;
+}
+
 /** Limits per peer on unanswered requests and on unsent bytes. Above either, writes are rejected. */
 const MAX_PENDING = 4096;
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
@@ -31,7 +41,7 @@ export class Forwarder {
   readonly #open: () => MessageStream;
   readonly #clock: Clock;
   readonly #pending = new Map<number, Pending>();
-  #stream: MessageStream | undefined;
+  #current: OpenStream | undefined;
   /** The streams that `renew` has replaced, until their last request has ended. */
   readonly #replaced = new Set<MessageStream>();
   #nextId = 1;
@@ -43,41 +53,72 @@ export class Forwarder {
 
   /** Rejects with the leader's error, or NET_TIMEOUT, NET_CLOSED (outcome unknown), NET_UNREACHABLE, OVERLOADED. */
   send(request: GroupRequest, timeoutMs: number, isOnce = false): Promise<Applied> {
+    return this.#send(request.group, timeoutMs, isOnce, () => request);
+  }
+
+  /** Like `send`, for a shared entry. `numberedBytes` limits the paths that the stream numbers. Undefined numbers none. */
+  sendShared(
+    group: GroupNumber,
+    shared: SharedInserts,
+    numberedBytes: number | undefined,
+    timeoutMs: number,
+  ): Promise<Applied> {
+    return this.#send(group, timeoutMs, true, (paths) => {
+      const inserts = shared.inserts.map((insert) => {
+        const { batch } = insert;
+        if (numberedBytes === undefined) return insert;
+        return { ...insert, batch: batch.withDevices(paths.numbersOf(batch, numberedBytes)) };
+      });
+      const payload = encodeCommand(undefined, { kind: "insertBatches", inserts }, shared.epoch);
+      const request = { group, kind: RequestKind.WRITE, payload };
+      return numberedBytes === undefined ? request : { ...request, pathUpdate: encodeUpdate(paths.takeUpdate()) };
+    });
+  }
+
+  /** `build` is called only if its request is then written to the stream. */
+  #send(
+    group: GroupNumber,
+    timeoutMs: number,
+    isOnce: boolean,
+    build: (paths: PathSender) => Init<ForwardRequest>,
+  ): Promise<Applied> {
     if (this.#pending.size >= MAX_PENDING) {
       return Promise.reject(new RingtideError("OVERLOADED", `${MAX_PENDING} writes are waiting for the leader`));
     }
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
-      const stream = this.#ensureStream();
+      const { stream, paths } = this.#ensureStream();
       const { queuedBytes } = stream;
       if (queuedBytes > MAX_QUEUED_BYTES)
         throw new RingtideError("OVERLOADED", `${queuedBytes} bytes of writes are already queued for the leader`);
+      const message = encodeMessage(ForwardRequest, { id, ...build(paths) });
       const timer = this.#clock.setTimer(timeoutMs, () => {
         this.#remove(id);
         reject(new RingtideError("NET_TIMEOUT", `the leader did not answer a write within ${msText(timeoutMs)}`));
       });
-      this.#pending.set(id, { stream, group: request.group, isOnce, resolve, reject, timer });
-      stream.write(encodeMessage(ForwardRequest, { id, ...request }));
+      this.#pending.set(id, { stream, group, isOnce, resolve, reject, timer });
+      stream.write(message);
     });
   }
 
-  #ensureStream(): MessageStream {
-    if (this.#stream !== undefined) return this.#stream;
+  #ensureStream(): OpenStream {
+    if (this.#current !== undefined) return this.#current;
     const stream = this.#open();
-    this.#stream = stream;
+    const opened = { stream, paths: new PathSender() };
+    this.#current = opened;
     stream.onMessage((message) => this.#answer(decodeMessage(ForwardResponse, message, "forward response")));
     stream.onClose((error) => {
-      if (this.#stream === stream) this.#stream = undefined;
+      if (this.#current === opened) this.#current = undefined;
       this.#replaced.delete(stream);
       this.#fail(streamLost(error), (pending) => pending.stream === stream);
     });
-    return stream;
+    return opened;
   }
 
   /** Sends further requests on a new stream. Pending ones get their responses on the old one. */
   renew(): void {
-    if (this.#stream !== undefined) this.#replaced.add(this.#stream);
-    this.#stream = undefined;
+    if (this.#current !== undefined) this.#replaced.add(this.#current.stream);
+    this.#current = undefined;
     this.#closeReplaced();
   }
 
@@ -138,7 +179,7 @@ export class Forwarder {
 
   /** The pending requests were sent and may still commit, so their outcome is unknown. */
   close(): void {
-    this.#stream?.close();
+    this.#current?.stream.close();
     const error = new RingtideError("NET_CLOSED", "this node closed the stream to the leader before the response");
     this.#fail(error, () => true);
   }
@@ -151,15 +192,31 @@ function streamLost(error: Error | undefined): Error {
   return new RingtideError("NET_CLOSED", `the stream to the leader was closed: ${error.message}`, { cause: error });
 }
 
+function encodeUpdate({ sequence, paths }: PathUpdate): Uint8Array {
+  const writer = new ByteWriter().u53(sequence);
+  for (const path of paths) writer.text(path);
+  return writer.view();
+}
+
+function decodeUpdate(bytes: Uint8Array): PathUpdate {
+  const reader = new ByteReader(bytes, "update of paths");
+  const sequence = reader.u53();
+  const paths: string[] = [];
+  while (reader.remaining > 0) paths.push(reader.text());
+  return { sequence, paths };
+}
+
 async function served(
   { group, kind, session, sequence, payload, aliasesCount }: ForwardRequest,
+  numbered: readonly KnownPath[] | undefined,
   serve: (request: GroupRequest) => Promise<Applied>,
 ): Promise<Applied> {
-  return serve({ group, kind: requestKindOf(kind), session, sequence, payload, aliasesCount });
+  return serve({ group, kind: requestKindOf(kind), session, sequence, payload, aliasesCount, numbered });
 }
 
 /** Serves a peer's forwarded requests on the leader. A request that cannot be decoded closes the stream. */
 export function serveForward(stream: MessageStream, serve: (request: GroupRequest) => Promise<Applied>): void {
+  const paths = new PathReceiver();
   let running = 0;
   const answer = (response: Init<ForwardResponse>) => {
     stream.write(encodeMessage(ForwardResponse, response));
@@ -168,8 +225,10 @@ export function serveForward(stream: MessageStream, serve: (request: GroupReques
   };
   stream.onMessage((message) => {
     const request = decodeMessage(ForwardRequest, message, "forward request");
+    // Later requests need these paths, even if this one is refused.
+    const numbered = request.pathUpdate.length === 0 ? undefined : paths.receive(decodeUpdate(request.pathUpdate));
     if (++running === MAX_PENDING) stream.pause(true);
-    served(request, serve).then(
+    served(request, numbered, serve).then(
       (applied) => answer({ id: request.id, ...applied }),
       (error: unknown) => answer({ id: request.id, ...errorToWire(error) }),
     );

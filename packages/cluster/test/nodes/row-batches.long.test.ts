@@ -121,6 +121,77 @@ it("the log names a known device by its id, and rows with new series share entri
   expect(logged).toEqual([[1, fresh]]);
 });
 
+/** Records for each request that the node serves for the group: its numbered paths, or undefined. */
+function numberedAt(node: ClusterNode): readonly (readonly string[] | undefined)[] {
+  const seen: (readonly string[] | undefined)[] = [];
+  const { coordinator } = node.cluster;
+  const serve = coordinator.serve.bind(coordinator);
+  coordinator.serve = (request, timeoutMs) => {
+    if (request.group === GROUP) seen.push(request.numbered?.map(({ text }) => text));
+    return serve(request, timeoutMs);
+  };
+  return seen;
+}
+
+it("a stream numbers each path once, and a new stream begins again", async () => {
+  const { nodes, leader, follower, a, b, c } = await prepared();
+  const seen = numberedAt(leader);
+  const send = (time: number, ...devices: readonly string[]) =>
+    nodes.during(write(follower, ...devices.map((device) => rowOf(device, time, device.length + time))));
+  expect([await send(1, a, b), await send(2, b, c)]).toEqual([2, 2]);
+  follower.cluster.transport.forwarder(leader.cluster.self, GROUP).renew();
+  expect(await send(3, c)).toBe(1);
+  follower.cluster.transport.forwarder(leader.cluster.self, GROUP).close();
+  await nodes.pass(100);
+  expect(await send(4, b)).toBe(1);
+  expect(seen).toEqual([[a, b], [a, b, c], [c], [b]]);
+  const timesOf = async (device: string) => (await pointsOf(nodes, device)).map(([time]) => Number(time));
+  expect([await timesOf(a), await timesOf(b), await timesOf(c)]).toEqual([
+    [0, 1],
+    [0, 1, 2, 4],
+    [0, 2, 3],
+  ]);
+});
+
+it("a path keeps its number if its request is refused, or its device is dropped", async () => {
+  const { nodes, leader, follower, a, b, fresh } = await prepared();
+  expect(await nodes.during(write(follower, rowOf(a, 1, "text", DataType.TEXT)))).toBe("TYPE_MISMATCH");
+  expect(await nodes.during(write(follower, rowOf(b, 1, 1), rowOf(a, 1, 1)))).toBe(2);
+  const deletion = encodeCommand(undefined, { kind: "deleteSeries", patterns: [a] });
+  await nodes.during(leader.cluster.coordinator.write(GROUP, undefined, () => deletion));
+  const seen = numberedAt(leader);
+  for (const time of [2, 3])
+    expect(await nodes.during(write(follower, rowOf(fresh, time, 5), rowOf(a, time, 7)))).toBe(2);
+  expect(seen, "no insert is sent again").toEqual([
+    [a, b, fresh],
+    [a, b, fresh],
+  ]);
+  expect(await pointsOf(nodes, a)).toEqual([
+    [2n, 7],
+    [3n, 7],
+  ]);
+});
+
+it("the id that a path remembers is only a guess", async () => {
+  const { leader, a, b } = await prepared();
+  const { rowTargets } = replicaOf(leader, GROUP).storage.schema;
+  const { layout } = rowOf(a, 1, 1);
+  const id = rowTargets.deviceIdOf(a, layout);
+  for (const deviceId of [0, rowTargets.deviceIdOf(b, layout) as number, 2 ** 30]) {
+    const known = { text: a, slotHash: undefined, deviceId };
+    expect([rowTargets.deviceIdOf(a, layout, known), known.deviceId]).toEqual([id, id]);
+    expect(rowTargets.deviceIdOf("root.sg.missing", layout, known)).toBeUndefined();
+  }
+});
+
+it("paths are not numbered before cluster version 7", async () => {
+  const { nodes, leader, follower, a } = await prepared({ clusterVersion: 6 });
+  expect(follower.cluster.metaState.clusterVersion).toBe(6);
+  const seen = numberedAt(leader);
+  expect(await nodes.during(write(follower, rowOf(a, 1, 1)))).toBe(1);
+  expect(seen).toEqual([undefined]);
+});
+
 it(`mutated batches neither stop a replica nor reach the log malformed (seed ${SEED})`, async () => {
   const nodes = new VirtualNodes();
   await nodes.during(nodes.form(1, { replicas: 1 }));

@@ -61,6 +61,8 @@ export function nodeOptions(
     compactionQuietMs: 600_000,
     compactionMaxBytes: 1024 * 1024 * 1024,
     indexCacheBytes: 1024 * 1024,
+    // A few dozen paths for each of two peers, so that tests also fill the numbers up.
+    numberedPathsBytes: 8192,
     compactionBytesPerSecond: 64 * 1024 * 1024,
     undoMs: 24 * 3_600_000,
     expiryIntervalMs: 1000,

@@ -10,7 +10,7 @@ export async function startNodes(changes: Partial<ClusterOptions> = {}): Promise
   await nodes.during(Promise.all([1, 2, 3].map((id) => nodes.start(id))));
   const all = () => [...nodes.running.values()];
   await nodes.until("all know what is new", () =>
-    all().every((node) => node.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION),
+    all().every((node) => node.cluster.metaState.clusterVersion === (changes.clusterVersion ?? NEWEST_CLUSTER_VERSION)),
   );
   await nodes.until("the group has a leader", () => all().some((node) => raftOf(node).status().leaderReady));
   return nodes;

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, concatBytes, type RequestId, RingtideError } from "@ringtide/common";
 import {
   decodePlainRows,
+  type KnownPath,
   type RowBatch,
   RowBatchReader,
   RowBatchWriter,
@@ -401,8 +402,14 @@ export function decodeCommand(payload: Uint8Array): DecodedCommand {
   return visible === undefined ? decoded : { ...decoded, visible };
 }
 
-/** Decodes what a leader receives: the output of encodeCommand or encodeWrittenRows. */
-export function decodeWrite(payload: Uint8Array): {
+/**
+ * Decodes what a leader receives: the output of encodeCommand or encodeWrittenRows. `numbered` has the paths for the numbers
+ * in shared inserts.
+ */
+export function decodeWrite(
+  payload: Uint8Array,
+  numbered?: readonly KnownPath[],
+): {
   readonly request: RequestId | undefined;
   readonly epoch: number;
   readonly write: Write;
@@ -414,7 +421,9 @@ export function decodeWrite(payload: Uint8Array): {
   const kind = reader.u8();
   const numbers = numbersOf(kind);
   const write: Write =
-    numbers === undefined ? readBody(reader, kind) : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
+    numbers === undefined
+      ? readBody(reader, kind, numbered)
+      : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
   reader.end();
   return { request, epoch, write: withInsertFlags(write, insertFlags, reader), numbers };
 }
@@ -455,7 +464,7 @@ function readRequest(reader: ByteReader, flags: number): RequestId | undefined {
   return { session, sequence, acknowledged, retry: (flags & IS_RETRY) !== 0 };
 }
 
-function readBody(reader: ByteReader, kind: number): Command & Write {
+function readBody(reader: ByteReader, kind: number, numbered?: readonly KnownPath[]): Command & Write {
   switch (kind) {
     case KIND_CODES.insertBlocks:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
@@ -466,7 +475,7 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
     case KIND_CODES.insertBatch:
       return { kind: "insertBatch", batch: new RowBatchReader(reader).readReceived() };
     case KIND_CODES.insertBatches:
-      return { kind: "insertBatches", inserts: readBatchInserts(reader, (batches) => batches.readReceived()) };
+      return { kind: "insertBatches", inserts: readBatchInserts(reader, (batches) => batches.readReceived(numbered)) };
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
     case KIND_CODES.insertPlain:

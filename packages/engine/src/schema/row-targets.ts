@@ -1,4 +1,4 @@
-import type { RowLayout } from "@ringtide/tsfile";
+import type { KnownPath, RowLayout } from "@ringtide/tsfile";
 import type { Device } from "./device.ts";
 import type { DeviceTable } from "./device-table.ts";
 
@@ -33,10 +33,20 @@ export class RowTargets {
     return ids;
   }
 
-  /** Returns the id of the device if all series of the layout exist with matching types. */
-  deviceIdOf(path: string, layout: RowLayout): number | undefined {
-    const device = this.#devices.get(path);
+  /** Returns the id of the device if all series of the layout exist with matching types. Updates `known`. */
+  deviceIdOf(path: string, layout: RowLayout, known?: KnownPath): number | undefined {
+    const device = known === undefined ? this.#devices.get(path) : this.#knownDevice(path, known);
     return device !== undefined && this.idsOf(device, layout) !== undefined ? device.id : undefined;
+  }
+
+  /** The guessed id may be that of a dropped device, or come from another group. */
+  #knownDevice(path: string, known: KnownPath): Device | undefined {
+    const guess = this.#table.device(known.deviceId);
+    const device = guess?.path === path ? guess : this.#devices.get(path);
+    if (device === undefined) return undefined;
+    known.deviceId = device.id;
+    if (known.text === path) known.text = device.path;
+    return device;
   }
 
   #numberOf(layout: RowLayout): number {

@@ -1,4 +1,4 @@
-import { type Compute, RingtideError } from "@ringtide/common";
+import { RingtideError, type ThreadPool } from "@ringtide/common";
 import type { Caller, EndpointHost, WriteProgress, WriteSender } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { ParsedRows } from "../rows/parsed-rows.ts";
@@ -194,8 +194,8 @@ export class BodyWrite {
     // A piece on the event loop is small enough to be parsed whole.
     const maxBatchBytes = host.writeThreads === undefined ? undefined : writer.maxBatchBytes;
     const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast, maxBatchBytes };
-    const compute = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads?.compute : undefined;
-    const parsed = compute === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(compute, piece);
+    const threads = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads : undefined;
+    const parsed = threads === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(threads, piece);
     this.#progress = parsed;
     buffer.restart(parsed.parsedBytes);
     for (const refusal of parsed.refusals) this.#refusals.push(refusal);
@@ -207,23 +207,27 @@ export class BodyWrite {
     return parsed.isCut;
   }
 
-  async #parseOn(compute: Compute, piece: Piece): Promise<ParsedPiece> {
+  async #parseOn({ compute, count }: ThreadPool, piece: Piece): Promise<ParsedPiece> {
     const { cache, host } = this.#parts;
     const sinceMs = host.clock.monotonicMs();
     const bytes = piece.bytes.slice();
     const ended = new AbortController();
-    const task = compute.run(
-      PARSE_PIECE,
-      { ...piece, bytes, cacheBytes: cache.maxBytes },
-      { transfer: [bytes.buffer], signal: ended.signal },
-    );
-    const { rows, ...parsed } = await this.#caller.node.sessions.shared.inTime(task).catch((error: unknown) => {
+    const paths = cache.threadPaths.begin(count);
+    const task = compute
+      .run(
+        PARSE_PIECE,
+        { ...piece, bytes, cacheBytes: cache.maxBytes, paths: paths.request },
+        { transfer: [bytes.buffer], signal: ended.signal },
+      )
+      .then(({ update, ...output }) => ({ ...output, numbered: paths.receive(update) }));
+    const { shared } = this.#caller.node.sessions;
+    const { rows, numbered, ...parsed } = await shared.inTime(task).catch((error: unknown) => {
       // Otherwise the task would stay in the queue, while its sender repeats the request.
       ended.abort(error);
       throw error;
     });
     this.#waitedMs += host.clock.monotonicMs() - sinceMs;
-    this.#batch = ThreadRows.unpack(rows, (device, hash) => cache.intern(device, hash));
+    this.#batch = ThreadRows.unpack(rows, numbered);
     return { ...parsed, file: ExportFile.fromClone(parsed.file) };
   }
 

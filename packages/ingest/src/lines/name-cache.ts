@@ -1,7 +1,9 @@
-import { type Config, memoryShares, utf8Bytes } from "@ringtide/common";
+import { type Config, memoryShares } from "@ringtide/common";
 import type { EndpointHost } from "@ringtide/session";
+import type { KnownPath } from "@ringtide/tsfile";
 import type { Layout } from "../rows/parsed-rows.ts";
 import { LF } from "./bytes.ts";
+import { ThreadPaths } from "./thread-paths.ts";
 
 /** Names that were added one after the other, and are evicted together. */
 class Page {
@@ -36,7 +38,7 @@ export interface Shape {
  * A series key within its database, or a field key after the keys before it. Senders repeat themselves, so each name
  * remembers what followed it last time. One comparison then replaces scanning, unescaping and sorting.
  */
-export class Name {
+export class Name implements KnownPath {
   scope: string | Name | undefined;
   readonly hash: number;
   /** The page that has its bytes, including the delimiter after them. */
@@ -55,6 +57,7 @@ export class Name {
   slotHash = 0;
   /** For a series key: a second, independent hash of the path. */
   checkHash = 0;
+  deviceId = 0;
 
   constructor(scope: Name["scope"], hash: number, text: string) {
     this.scope = scope;
@@ -89,7 +92,7 @@ export class Name {
 
 const MAX_BYTES = 48 * 1024 * 1024;
 /** The memory of a name apart from its text and bytes. */
-const NAME_BYTES = 184;
+const NAME_BYTES = 192;
 const MAX_PAGE_BYTES = 16 * 1024;
 /** A small cache has smaller pages, so that an eviction takes only a small part of it. */
 const MIN_PAGES = 256;
@@ -105,6 +108,8 @@ export class NameCache {
   /** The series key of the last line. */
   lastKey: Name | undefined;
   readonly maxBytes: number;
+  /** The paths that write threads have sent. Those of each thread may take another `maxBytes`. */
+  readonly threadPaths = new ThreadPaths();
   /** A name replaces another with the same hash, so that collisions cannot slow down a lookup. */
   readonly #byHash = new Map<number, Name>();
   /** The oldest page is first. Names are added to the last one. */
@@ -149,13 +154,6 @@ export class NameCache {
     page.filledBytes += bytes.length;
     this.#byHash.set(hash, name);
     return name;
-  }
-
-  /** Returns the same string for each copy of a path. Maps then need not hash it again. */
-  intern(path: string, hash: number): string {
-    this.trim();
-    const known = this.candidate("", hash)?.text;
-    return known === path ? known : this.add("", hash, utf8Bytes(path), path).text;
   }
 
   /** Counts memory that a name of this page refers to. */

@@ -1,21 +1,29 @@
 import type { ComputeTask } from "@ringtide/common";
+import { PathSender } from "@ringtide/tsfile";
 import { type PackedRows, ThreadRows } from "../rows/thread-rows.ts";
 import { ExportFile } from "./export-file.ts";
 import { NameCache } from "./name-cache.ts";
 import { type ParsedPiece, type Piece, parsePiece } from "./piece.ts";
+import type { PathRequest, ThreadUpdate } from "./thread-paths.ts";
 
-type Input = Piece & { readonly cacheBytes: number };
+type Input = Piece & { readonly cacheBytes: number; readonly paths: PathRequest };
 /** `file` arrives as a structured clone, without its methods. */
-type Output = ParsedPiece & { readonly rows: PackedRows };
+type Output = ParsedPiece & { readonly rows: PackedRows; readonly update: ThreadUpdate };
 
 export const PARSE_PIECE: ComputeTask<Input, Output> = { module: import.meta.url, name: "parseOnThread" };
 
 /** The names that this thread has seen. */
 let cache: NameCache | undefined;
+/** The paths that it has sent to the event loop. */
+let sent: { readonly receiver: number; readonly sender: number; readonly paths: PathSender } | undefined;
 
 export function parseOnThread(piece: Input): Output {
   cache ??= new NameCache(piece.cacheBytes);
   const batch = new ThreadRows();
   const parsed = parsePiece(cache, batch, { ...piece, file: ExportFile.fromClone(piece.file) });
-  return { ...parsed, timed: Float64Array.from(parsed.timed), rows: batch.pack() };
+  const { receiver, newSender } = piece.paths;
+  if (sent?.receiver !== receiver) sent = { receiver, sender: newSender, paths: new PathSender() };
+  const rows = batch.pack(sent.paths.numbersOf(batch, piece.cacheBytes));
+  const update = { ...sent.paths.takeUpdate(), sender: sent.sender };
+  return { ...parsed, timed: Float64Array.from(parsed.timed), rows, update };
 }

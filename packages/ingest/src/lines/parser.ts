@@ -324,7 +324,7 @@ export class LineParser {
     if (shape.timeName !== undefined && this.#renamed.count++ === 0)
       this.#renamed.example = `the field time is stored as ${device}.${shape.timeName}`;
     if (shape.layout === undefined) batch.dropRow();
-    else batch.endRow(device, shape.layout, time, this.#origin ?? this.line, key.slotHash);
+    else batch.endRow(device, shape.layout, time, this.#origin ?? this.line, key);
     return shape.layout !== undefined;
   }
 

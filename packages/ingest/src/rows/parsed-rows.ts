@@ -3,6 +3,7 @@ import {
   anyLayoutOf,
   type Column,
   DataType,
+  type KnownPath,
   pooledValues,
   presenceBytes,
   RowBuilder,
@@ -85,10 +86,10 @@ export class ParsedRows extends RowBuilder {
 
   /**
    * Makes a row of the values added since the last one. `time` is in the cluster's precision. If a device has several
-   * rows with one time, the later one wins, field by field. `hash` is the slot hash of the device, if it is known.
+   * rows with one time, the later one wins, field by field.
    */
-  endRow(device: string, layout: Layout, time: number | bigint, origin: number, hash?: number): void {
-    this.closeRow(device, layout, time, hash);
+  endRow(device: string, layout: Layout, time: number | bigint, origin: number, known?: KnownPath): void {
+    this.closeRow(device, layout, time, known);
     this.origins.push(origin);
   }
 
@@ -139,11 +140,11 @@ export class ParsedRows extends RowBuilder {
 
   /** Returns the devices that have more than `limit` rows. */
   devicesWithMoreRows(limit: number): readonly string[] {
-    const { devices, hashes } = this;
+    const { devices, known } = this;
     if (devices.length <= limit) return [];
     // Counting by hash needs no map, and rules out nearly all devices of a fleet.
-    const byHash = new Uint32Array(hashes.length === devices.length ? hashes.length : 0);
-    const placeOf = (row: number): number => ((hashes[row] as number) & 0x7fffffff) % byHash.length;
+    const byHash = new Uint32Array(known.length === devices.length ? known.length : 0);
+    const placeOf = (row: number): number => ((known[row]?.slotHash ?? 0) & 0x7fffffff) % byHash.length;
     for (let row = 0; row < byHash.length; row++) byHash[placeOf(row)] = (byHash[placeOf(row)] as number) + 1;
     const counts = new Map<string, number>();
     for (let row = 0; row < devices.length; row++)

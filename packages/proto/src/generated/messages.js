@@ -5478,6 +5478,7 @@ export const ringtide = $root.ringtide = (() => {
             ForwardRequest.prototype.session = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardRequest.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardRequest.prototype.aliasesCount = false;
+            ForwardRequest.prototype.pathUpdate = $util.newBuffer([]);
 
             ForwardRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5500,6 +5501,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(48).uint64(message.sequence);
                 if (message.aliasesCount != null && $Object.hasOwnProperty.call(message, "aliasesCount") && message.aliasesCount !== false)
                     writer.uint32(56).bool(message.aliasesCount);
+                if (message.pathUpdate != null && $Object.hasOwnProperty.call(message, "pathUpdate") && message.pathUpdate.length)
+                    writer.uint32(66).bytes(message.pathUpdate);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5594,6 +5597,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.aliasesCount = value;
                             else
                                 delete message.aliasesCount;
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.pathUpdate = value;
+                            else
+                                delete message.pathUpdate;
                             continue;
                         }
                     }

@@ -521,6 +521,8 @@ export interface ForwardRequest {
   readonly sequence: number;
   /** The writer may refer to series by their aliases. */
   readonly aliasesCount: boolean;
+  /** If the payload's rows have numbers instead of paths: a u53 sequence number and the paths that this request adds to those of its stream, each with a u32 length. With sequence number 0, they replace them. From cluster version 7 on. */
+  readonly pathUpdate: Uint8Array;
 }
 export const ForwardRequest: MessageType<ForwardRequest> = messageType("ForwardRequest", ringtide.v1["ForwardRequest"] as never);
 

@@ -9,6 +9,18 @@ const ROW_HEAD_BYTES = 32;
 const COLUMN_BYTES = 24;
 const UTF8_BYTES_PER_UNIT = 3;
 
+/** What a node remembers of a path that it has seen before, so that the next row needs no lookup. */
+export interface KnownPath {
+  /** It may be replaced by an equal string. Two references to one string are compared without reading it. */
+  text: string;
+  /** The murmur3 hash that decides the slot, as a signed integer. */
+  slotHash: number | undefined;
+  /** The id that its device had last, in whichever group, or 0. It is only a guess: compare that device's path. */
+  deviceId: number;
+}
+
+const NONE_KNOWN: readonly KnownPath[] = [];
+
 /**
  * Rows of any devices, in order of arrival. If a device has several rows with one time, the later one wins, column by
  * column. A batch and its memory never change. Devices are paths; in a group's log they can also be ids.
@@ -20,8 +32,8 @@ export class RowBatch<Device extends string | number = string> {
   /** The position of the row in `memory`. */
   readonly starts: readonly number[];
   readonly memory: DataView;
-  /** The slot hashes of the rows' devices, as far as the sender of the batch knew them. They stay on this node. */
-  readonly #hashes: readonly number[];
+  /** For each row, or empty. It stays on this node, and `devices` alone says where a row is written. */
+  readonly known: readonly (KnownPath | undefined)[];
   #prefix: string | undefined;
   #timeRange: { readonly from: bigint; readonly to: bigint } | undefined;
 
@@ -30,13 +42,13 @@ export class RowBatch<Device extends string | number = string> {
     formats: readonly RowFormat[],
     starts: readonly number[],
     memory: DataView,
-    hashes: readonly number[] = [],
+    known: readonly (KnownPath | undefined)[] = NONE_KNOWN,
   ) {
     this.devices = devices;
     this.formats = formats;
     this.starts = starts;
     this.memory = memory;
-    this.#hashes = hashes;
+    this.known = known;
   }
 
   get rows(): number {
@@ -57,7 +69,7 @@ export class RowBatch<Device extends string | number = string> {
 
   /** Returns the murmur3 hash of a row's device. */
   hashAt(this: RowBatch, row: number, salt: number): number {
-    return (this.#hashes[row] ?? murmur3(this.devices[row] as string, salt)) >>> 0;
+    return (this.known[row]?.slotHash ?? murmur3(this.devices[row] as string, salt)) >>> 0;
   }
 
   /** Returns the names of each row. Code that runs for every write should avoid these objects. */
@@ -68,7 +80,13 @@ export class RowBatch<Device extends string | number = string> {
   /** Returns these rows as a batch that shares the memory. */
   select(rows: readonly number[]): RowBatch<Device> {
     const pick = <T>(all: readonly T[]): T[] => rows.map((row) => all[row] as T);
-    return new RowBatch(pick(this.devices), pick(this.formats), pick(this.starts), this.memory);
+    const known = this.known.length === 0 ? NONE_KNOWN : pick(this.known);
+    return new RowBatch(pick(this.devices), pick(this.formats), pick(this.starts), this.memory, known);
+  }
+
+  /** Returns the same rows with other names for their devices. */
+  withDevices<Name extends string | number>(devices: readonly Name[], known?: RowBatch["known"]): RowBatch<Name> {
+    return new RowBatch(devices, this.formats, this.starts, this.memory, known);
   }
 
   /** An upper bound for the size of the batch in a message. */

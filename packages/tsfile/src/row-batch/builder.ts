@@ -6,7 +6,7 @@ import { isSendable, type RowLayout } from "../row-layout.ts";
 import { packedBytesAt, packedWidth } from "../row-values.ts";
 import { type SeriesType, storedType } from "../series-types.ts";
 import { DataType, isBytesType, type Value } from "../types.ts";
-import { RowBatch } from "./batch.ts";
+import { type KnownPath, RowBatch } from "./batch.ts";
 import { type ColumnFormat, type RowFormat, TWO_32 } from "./format.ts";
 import { formatFor, integerIn, offsetIn, scaled } from "./narrowing.ts";
 import { MAX_ROW_BYTES } from "./wire.ts";
@@ -26,8 +26,8 @@ export class RowBuilder {
   readonly layouts: RowLayout[] = [];
   /** For each row, its first cell. The row's time is in the cell after its values. */
   readonly starts: number[] = [];
-  /** The slot hash of each row's device, up to the first row that came without one. */
-  readonly hashes: number[] = [];
+  /** What is known of each row's path, up to the first row that came without that. */
+  readonly known: KnownPath[] = [];
   /** For each cell: BOOLEAN, INT64, DOUBLE or TEXT. */
   protected types = new Uint8Array(FIRST_CELLS);
   protected doubles = new Float64Array(FIRST_CELLS);
@@ -64,7 +64,7 @@ export class RowBuilder {
     this.devices.length = 0;
     this.layouts.length = 0;
     this.starts.length = 0;
-    this.hashes.length = 0;
+    this.known.length = 0;
     this.rowStart = 0;
     this.rowTextStart = 0;
     this.dropRow();
@@ -112,11 +112,11 @@ export class RowBuilder {
     this.words[2 * cell + 1] = this.textBytes;
   }
 
-  /** Makes a row of the values added since the last one. `hash` is the slot hash of the device, if it is known. */
-  protected closeRow(device: string, layout: RowLayout, time: number | bigint, hash?: number): void {
+  /** Makes a row of the values added since the last one. */
+  protected closeRow(device: string, layout: RowLayout, time: number | bigint, known?: KnownPath): void {
     assert(this.cells - this.rowStart === layout.types.length, "a row has a value for each measurement");
     this.addInteger(time);
-    if (hash !== undefined && this.hashes.length === this.starts.length) this.hashes.push(hash | 0);
+    if (known !== undefined && this.known.length === this.starts.length) this.known.push(known);
     this.devices.push(device);
     this.layouts.push(layout);
     this.starts.push(this.rowStart);
@@ -208,8 +208,8 @@ export class RowBuilder {
       starts[row] = at;
       at = this.#writeRow(formats[row] as RowFormat, cell, texts, memory, at);
     }
-    const hashes = this.hashes.length === this.rows ? pick(this.hashes) : [];
-    return new RowBatch(pick(this.devices), formats, starts, memory, hashes);
+    const known = this.known.length === this.rows ? pick(this.known) : undefined;
+    return new RowBatch(pick(this.devices), formats, starts, memory, known);
   }
 
   /** Returns the format of each row. Rows with the same layout share one. */

@@ -4,7 +4,7 @@ import { isSendable, type RowLayout, readLayout } from "../row-layout.ts";
 import { packedBytesAt } from "../row-values.ts";
 import { SeriesType, storedType } from "../series-types.ts";
 import { DataType } from "../types.ts";
-import { RowBatch } from "./batch.ts";
+import { type KnownPath, RowBatch } from "./batch.ts";
 import { type ColumnFormat, MAX_BASE, type Narrowing, type NarrowTime, POWERS_OF_TEN, RowFormat } from "./format.ts";
 import { MAX_TIME_BASE } from "./narrowing.ts";
 
@@ -14,7 +14,8 @@ import { MAX_TIME_BASE } from "./narrowing.ts";
  * - Format: its number. At its first use, the definition follows: u32 length and bytes of the layout, and u8 1 if it is
  *   narrow. A narrow format goes on with the time and each column: u8 FULL_WIDTH, or u8 width, u8 exponent and f64 base.
  *   An i16 era follows a narrow time.
- * - Device: twice the number of its path, followed by the text at its first use; or twice its id plus one.
+ * - Device: twice the number of its path, followed by the text at its first use; or twice its id plus one. From a
+ *   coordinator, that is not an id, but the number of a path of the connection; see path-numbers.ts.
  */
 const FULL_WIDTH = 0xff;
 const NARROW_WIDTHS: readonly number[] = [0, 1, 2, 4];
@@ -114,21 +115,34 @@ export class RowBatchReader {
     return new RowBatch(devices, formats, starts, reader.memory);
   }
 
-  /** Reads and validates a batch from a coordinator. It must have paths, because privileges are checked on those. */
-  readReceived(): RowBatch {
+  /**
+   * Reads and validates a batch from a coordinator. Its numbers stand for the `numbered` paths. It cannot have ids, because
+   * privileges are checked on paths.
+   */
+  readReceived(numbered: readonly KnownPath[] = []): RowBatch {
     const reader = this.#reader;
     const batch = this.readLogged();
     this.#rows += batch.rows;
     for (const { columns } of batch.formats) this.#values += columns.length;
     if (this.#rows > MAX_ROWS || this.#values > MAX_VALUES)
       reader.fail("too many rows or values: send fewer at a time");
-    if (batch.devices.some((device) => typeof device === "number")) reader.fail("only the leader can use device ids");
     const needsCheck = new Set(this.#formats.filter(({ layout }) => layout.types.some(hasInvalidValues)));
     for (let row = 0; row < batch.rows && needsCheck.size > 0; row++) {
       const format = batch.formats[row] as RowFormat;
       if (needsCheck.has(format)) checkValues(reader, format, batch.starts[row] as number);
     }
-    return batch as RowBatch;
+    return this.#withPaths(batch, numbered);
+  }
+
+  #withPaths(batch: RowBatch<string | number>, numbered: readonly KnownPath[]): RowBatch {
+    const known = batch.devices.map((device) => {
+      if (typeof device === "string") return undefined;
+      return (
+        numbered[device] ?? this.#reader.fail(`no path has number ${device}, and only the leader can use device ids`)
+      );
+    });
+    const paths = batch.devices.map((device, row) => known[row]?.text ?? (device as string));
+    return batch.withDevices(paths, known);
   }
 
   #readDevice(): string | number {

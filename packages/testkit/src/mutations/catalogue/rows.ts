@@ -56,8 +56,8 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "piece-of-a-dead-thread-skipped",
     file: BODY,
-    pattern: "await this.#parseOn(compute, piece);",
-    replacement: "await this.#parseOn(compute, piece).catch(() => parsePiece(cache, new ParsedRows(), piece));",
+    pattern: "await this.#parseOn(threads, piece);",
+    replacement: "await this.#parseOn(threads, piece).catch(() => parsePiece(cache, new ParsedRows(), piece));",
     what: "the lines of a thread that has died count as written",
   },
   {
@@ -84,9 +84,44 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "received-ids-accepted",
     file: `${BATCH}/wire.ts`,
-    pattern: 'reader.fail("only the leader can use device ids")',
-    replacement: "void 0",
+    pattern: "numbered[device] ??",
+    replacement: "numbered[device] ?? { text: device } ??",
     what: "a coordinator can name a device by id, and so bypass the privileges on its path",
+  },
+  {
+    name: "path-numbers-outlive-their-stream",
+    file: "packages/cluster/src/transport/forwarder.ts",
+    pattern: "paths: new PathSender()",
+    replacement: "paths: (this.kept ??= new PathSender())",
+    what: "after a reconnect, a coordinator sends numbers that the leader does not know",
+  },
+  {
+    name: "paths-numbered-for-an-older-node",
+    file: "packages/cluster/src/coordinator/coordinator.ts",
+    pattern: 'supports(metaState, "numberedPaths")',
+    replacement: "true",
+    what: "a leader of the previous release gets numbers instead of paths",
+  },
+  {
+    name: "lost-paths-unnoticed",
+    file: `${BATCH}/path-numbers.ts`,
+    pattern: "sequence !== this.#nextSequence",
+    replacement: "false",
+    what: "after a lost update, numbers stand for other paths, whose privileges were not checked",
+  },
+  {
+    name: "guessed-device-trusted",
+    file: "packages/engine/src/schema/row-targets.ts",
+    pattern: "guess?.path === path ? guess",
+    replacement: "guess !== undefined ? guess",
+    what: "a row goes to the device that has its path's remembered id, although that id comes from another group",
+  },
+  {
+    name: "numbered-path-keeps-a-dropped-device",
+    file: "packages/engine/src/schema/row-targets.ts",
+    pattern: "if (device === undefined) return undefined;",
+    replacement: "if (device === undefined) return known.kept;\n    known.kept = { ...device };",
+    what: "a path keeps the id of its dropped device",
   },
   {
     name: "refused-insert-fails-its-neighbors",
