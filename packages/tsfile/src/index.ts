@@ -31,12 +31,14 @@ export {
   presenceBytes,
   rowsOf,
   setBit,
+  sharedMemory,
   textAt,
   textsFor,
   valueAt,
   valuesIn,
   valuesOver,
   widthOf,
+  wordsOf,
 } from "./columns.ts";
 export {
   alwaysFits,
@@ -119,6 +121,7 @@ export {
   sliceColumn,
   takeColumn,
   takeRows,
+  takeTimes,
 } from "./rows.ts";
 export * from "./series-types.ts";
 export {

@@ -65,8 +65,8 @@ export interface Pivot extends Pick<PlannedShape, "beforeConversion"> {
 /** Rows of one era, in the order of the result. Run i is the next `rows[i]` rows of the part for `devices[i]`. */
 export interface ResultBatch {
   /** For aggregates, the first device of the partition. */
-  readonly devices: readonly number[];
-  readonly rows: readonly number[];
+  readonly devices: Uint32Array | readonly number[];
+  readonly rows: Uint32Array | readonly number[];
   readonly parts: ReadonlyMap<Layout, ColumnBatch>;
   /** True if the parts share no memory with a cache or with a buffer that is used again. */
   readonly isCopy?: boolean;

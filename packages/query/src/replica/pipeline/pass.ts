@@ -38,6 +38,7 @@ export class Pass {
   positions: TimeRange;
   readonly #allPositions: TimeRange;
   readonly #budget: MemoryBudget;
+  #usedBytes = 0;
   #chargedBytes = 0;
 
   constructor(list: PartitionedList, positions: TimeRange, descending: boolean, budget: MemoryBudget) {
@@ -60,13 +61,18 @@ export class Pass {
 
   /** How much larger than this one the next pass can be. */
   get growth(): number {
-    return Math.min(MAX_GROWTH, (TARGET_SHARE * this.maxBytes) / Math.max(1, this.#chargedBytes));
+    return Math.min(MAX_GROWTH, (TARGET_SHARE * this.maxBytes) / Math.max(1, this.#usedBytes));
   }
 
-  /** Sets the memory of the buffer. Throws QUERY_TOO_LARGE if the query cannot have that much. */
-  charge(sizeBytes: number, advice?: string): void {
-    const addedBytes = sizeBytes - this.#chargedBytes;
-    this.#chargedBytes = sizeBytes;
+  /**
+   * Sets the memory that the buffer uses. Its spare capacity is charged too, as far as it may be used. Throws
+   * QUERY_TOO_LARGE if the query cannot have that much.
+   */
+  charge(sizeBytes: number, advice?: string, capacityBytes = sizeBytes): void {
+    const chargedBytes = Math.max(sizeBytes, Math.min(capacityBytes, Math.floor(this.maxBytes)));
+    const addedBytes = chargedBytes - this.#chargedBytes;
+    this.#usedBytes = sizeBytes;
+    this.#chargedBytes = chargedBytes;
     this.#budget.reserve(addedBytes, advice);
   }
 
@@ -92,7 +98,7 @@ export class Pass {
       this.first = starts[this.partition] as number;
       this.positions = this.descending ? { from: all.from, to: from - 1n } : { from: to + 1n, to: all.to };
       // A pass without rows says nothing about their density. But empty windows in the result count towards a LIMIT.
-      if (this.#chargedBytes > 0 || keepsEmptyWindows) this.limitPositions(Number(to - from + 1n) * this.growth);
+      if (this.#usedBytes > 0 || keepsEmptyWindows) this.limitPositions(Number(to - from + 1n) * this.growth);
     }
     this.end = starts[this.endPartition] as number;
     this.charge(0);
