@@ -57,14 +57,23 @@ export function repeated(one: Uint8Array, rows: number): TextVector {
   return { offsets, bytes };
 }
 
-/** Estimates the memory size of a batch. */
+/** Estimates the memory size of a batch. It expands tag columns, as an operator that buffers them will. */
 export function batchBytes(batch: ColumnBatch): number {
+  return bytesOfBatch(batch, true);
+}
+
+/** Like `batchBytes`, for a batch that is only passed on. */
+export function passingBytes(batch: ColumnBatch): number {
+  return bytesOfBatch(batch, false);
+}
+
+function bytesOfBatch(batch: ColumnBatch, expandsTags: boolean): number {
   const ofBlock = decodedBytesOfBlock(batch);
   if (ofBlock !== undefined) return ofBlock;
   if (batch instanceof LastBatch) return batch.sizeBytes;
   let bytes = 64 + (batch.times?.offsets.byteLength ?? 0);
   for (const column of batch.columns) {
-    if (column instanceof TagColumn) {
+    if (!expandsTags && column instanceof TagColumn) {
       bytes += 48 + column.rows.deviceOfRow.byteLength;
       continue;
     }

@@ -21,7 +21,7 @@ export { PlainNames } from "./bind/plain-names.ts";
 export { resolveSelectQuotes } from "./bind/quoted-names.ts";
 export { readPaths } from "./bind/read-paths.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
-export { batchBytes, constantText } from "./columns.ts";
+export { batchBytes, constantText, passingBytes } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findDeletedSeries, type MatchedSeries } from "./coordinator/explain-deletion.ts";
 export { closestName, hintOnKeys, withShortPaths } from "./coordinator/missing-paths.ts";

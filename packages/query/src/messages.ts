@@ -1,6 +1,6 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { AggregateName } from "@ringtide/sql";
-import type { ColumnBatch, SeriesType, TimeVector } from "@ringtide/tsfile";
+import type { ColumnBatch, SeriesType, TaggedRows, TimeVector } from "@ringtide/tsfile";
 import type { SentNames } from "./last-points.ts";
 import type { WindowSpec } from "./window-spec.ts";
 
@@ -104,6 +104,11 @@ export interface SetsOperation {
    * - The named series include the first of each measurement in path order, with and without tags in the path.
    */
   readonly isForTagGroups?: boolean;
+  /**
+   * Asks to name each device only once. The numbers start again after about this many bytes of names and tags, which the
+   * coordinator keeps. Requires the feature `numberedDevices`.
+   */
+  readonly maxNameBytes?: number;
 }
 
 /** One pattern of an item of the SELECT clause. */
@@ -122,8 +127,22 @@ export interface SetsMessage {
   readonly sets: readonly string[];
   /** For each set, the row after its last one. */
   readonly ends: readonly number[];
+  /** Names of devices. It may have others than those of the rows, and be the same array in several messages. */
   readonly devices: readonly string[];
   /** Each row's position in `devices`. Both are empty for aggregates. */
   readonly deviceOfRow: Uint32Array;
   readonly batch: ColumnBatch & { readonly times: TimeVector };
+  /**
+   * Set if the group names each device once. `devices` then follows the `known` ones of its earlier messages, and
+   * `deviceOfRow` counts those too. `tags` has a row for each of `devices`, and the columns that `batch` then lacks.
+   */
+  readonly numbering?: { readonly known: number; readonly tags: ColumnBatch };
+  /** A local group with many sets refers to their values in its selection. */
+  readonly setTags?: PartitionTags | undefined;
+}
+
+/** The keys of some partitions, as the tags of one device of each. `rows` has a row for each partition. */
+export interface PartitionTags {
+  readonly rows: TaggedRows;
+  readonly keys: readonly string[];
 }

@@ -1,6 +1,7 @@
 import { assert } from "@ringtide/common";
 import { type Column, type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
 import { keepRows } from "./columns.ts";
+import type { PartitionTags } from "./messages.ts";
 import type { PartSeries } from "./model.ts";
 
 /**
@@ -20,6 +21,8 @@ export interface PartitionedBatch extends ColumnBatch {
    * without points. Such a partition stays in the batch when it has no rows, and so the batch may have none.
    */
   readonly series?: readonly (readonly PartSeries[])[] | undefined;
+  /** The partitions as numbers of a local selection, whose texts are rendered once. It must change with `partitions`. */
+  readonly tags?: PartitionTags | undefined;
 }
 
 const WHOLE_RESULT = [""];

@@ -22,6 +22,11 @@ export function valuesOfSet(set: TagSet): string[] {
   return set.includes(ESCAPE) ? values.map(unescaped) : values;
 }
 
+/** Returns the value of one key. */
+export function valueOfSet(set: TagSet, key: number): string | undefined {
+  return key === 0 && !set.includes(SEPARATOR) && !set.includes(ESCAPE) ? set : valuesOfSet(set)[key];
+}
+
 /** The value in a set that tells an empty tag from a missing one. Such sets have the order of the plain ones. */
 export function markedValue(value: string | undefined): string {
   return value === undefined ? "" : `=${value}`;

@@ -3,12 +3,18 @@
 import { assert, ByteCache, type ReadMessage } from "@ringtide/common";
 import { DataType, hasBytes, TagColumn, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { batchBytes } from "../src/columns.ts";
+import { passingBytes } from "../src/columns.ts";
+import type { SetsMessage } from "../src/model.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { UnencodedSets } from "../src/wire/sets.ts";
 import { alter, clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
 
 const VALUES = Array.from({ length: 600 }, (_, row) => row);
+
+function contentOf({ sets, ends, devices, deviceOfRow, batch }: SetsMessage) {
+  const names = Array.from(deviceOfRow, (device) => devices[device]);
+  return { sets, ends, names, times: batch.times, columns: batch.columns.map(valuesIn) };
+}
 
 it.each([1, 5])(
   "a local message of %i devices equals its encoding, is charged, and shares no memory",
@@ -17,7 +23,8 @@ it.each([1, 5])(
     for (const device of devicesOfGroup(count, "root.g.m.host:h"))
       write(engines, device, 0n, ["v", DataType.DOUBLE, VALUES]);
     await engines.flush();
-    const [cluster, replica] = [clusterOf(engines), clusterOf(engines)];
+    const [cluster, replica] = [clusterOf(engines, { clusterVersion: 6 }), clusterOf(engines)];
+    // Before cluster version 7, each encoded message is complete by itself.
     const sent: ReadMessage[] = [];
     cluster.run = async function* (...request) {
       for await (const message of replica.run(...request)) {
@@ -28,15 +35,12 @@ it.each([1, 5])(
     const sql = "SELECT v, TAGS(host) FROM root.g.m.** ALIGN BY TAGS()";
     const expected = await cluster.rows(sql);
     const local = sent.filter((message) => message instanceof UnencodedSets);
-    // The rows of a single device come straight from the cache of columns.
-    expect(local.length > 0).toBe(count > 1);
+    // The rows of a single device come from the cache of columns, and must be copied.
+    expect(local.length).toBeGreaterThan(0);
     for (const one of local) {
-      const { batch, ...others } = one.message;
-      const decoded = decodeMessage(one.encode());
-      expect(decoded).toMatchObject(others);
-      const columns = decoded.kind === "sets" ? decoded.batch.columns : [];
-      expect(columns.map(valuesIn)).toEqual(batch.columns.map(valuesIn));
-      expect(one.length).toBeGreaterThan(batchBytes(batch));
+      const { batch } = one.message;
+      expect(contentOf(decodeMessage(one.encode()) as SetsMessage)).toEqual(contentOf(one.message));
+      expect(one.length).toBeGreaterThan(passingBytes(batch));
       for (const column of batch.columns) if (!hasBytes(column)) (column.values as Float64Array).fill(-1);
     }
     expect((await cluster.rows(sql)).rows).toEqual(expected.rows);

@@ -11,9 +11,9 @@ import {
   type Timer,
 } from "@ringtide/common";
 import {
-  batchBytes,
   executeQuery,
   lastNamesCache,
+  passingBytes,
   plainNote,
   type QueryCluster,
   type QueryOptions,
@@ -165,7 +165,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
     try {
       check();
       if (step.done === true) finish();
-      else rest(batchBytes(step.value));
+      else rest(passingBytes(step.value));
       return step;
     } catch (error) {
       return fail(error);

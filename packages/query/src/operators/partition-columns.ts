@@ -1,10 +1,21 @@
-import { utf8Bytes } from "@ringtide/common";
-import { type Column, type ColumnBatch, columnAt, DataType, eraOf, sliceBatch, valueAt } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnAt,
+  DataType,
+  eraOf,
+  rowNumbers,
+  sliceBatch,
+  TagColumn,
+  type TaggedRows,
+  valueAt,
+} from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { rowsToRepeat } from "../columns.ts";
+import type { PartitionTags } from "../messages.ts";
 import { type PartitionKey, type RowColumn, type Rows, WHOLE } from "../model.ts";
 import { type PartitionedBatch, PartitionList, partitioned, splitBatch } from "../partitions.ts";
-import { valuesOfSet } from "../set-batch.ts";
+import { valueOfSet } from "../set-batch.ts";
 import { rowsPerBatch } from "./merge.ts";
 
 /**
@@ -53,38 +64,32 @@ export function* withKeyColumns(
   if (count === 0) return yield [batch, []];
   const longest = batch.partitions.reduce((max, { length }) => Math.max(max, length), 0);
   for (const part of splitBatch(batch, Math.min(rowsPerBatch(count), rowsToRepeat(longest)))) {
-    if (keys === "device") yield [part, [repeatTexts(part.partitions, part)]];
-    else {
-      const sets = part.partitions.map(valuesOfSet);
-      const valuesOfKey = (key: number) => sets.map((values) => values[key] ?? "");
-      yield [part, keys.map((key) => repeatTexts(valuesOfKey(key), part))];
-    }
+    const { rows, keys: names } = part.tags ?? tagsOfPartitions(part.partitions, keys === "device");
+    const repeated = { ...rows, deviceOfRow: repeatNumbers(rows.deviceOfRow, part) };
+    yield [part, (keys === "device" ? [0] : keys).map((at) => new TagColumn(repeated, names[at] ?? String(at)))];
   }
 }
 
-/** Returns a column that has each partition's text in all its rows. The empty text is null. */
-function repeatTexts(texts: readonly string[], { rows, ends }: PartitionedBatch): Column {
-  const joined = texts.join("");
-  const encoded = utf8Bytes(joined);
-  const isAscii = encoded.length === joined.length;
-  const offsets = new Uint32Array(rows + 1);
-  const present = texts.includes("") ? new Uint8Array((rows + 7) >>> 3) : undefined;
-  for (let at = 0, row = 0; at < texts.length; at++) {
-    const text = texts[at] as string;
-    const length = isAscii ? text.length : utf8Bytes(text).length;
-    for (const end = ends[at] as number; row < end; row++) {
-      offsets[row + 1] = (offsets[row] as number) + length;
-      if (present !== undefined && length > 0) present[row >>> 3] = (present[row >>> 3] as number) | (1 << (row & 7));
-    }
-  }
-  if (rows === texts.length) return { type: DataType.TEXT, values: { offsets, bytes: encoded }, present };
-  const bytes = new Uint8Array(offsets[rows] as number);
-  for (let at = 0, row = 0, from = 0; at < texts.length; at++) {
-    const text = encoded.subarray(from, from + (offsets[row + 1] as number) - (offsets[row] as number));
-    for (const end = ends[at] as number; row < end; row++) bytes.set(text, offsets[row]);
-    from += text.length;
-  }
-  return { type: DataType.TEXT, values: { offsets, bytes }, present };
+/** For texts that serve one batch. */
+const NO_CACHE: TaggedRows["cache"] = { get: () => undefined, put: () => undefined };
+
+/** Numbers the partitions of one batch. A key's name is its position. */
+function tagsOfPartitions(partitions: readonly string[], areDevices: boolean): PartitionTags {
+  const value = (at: number, key: string): string | undefined => {
+    const partition = partitions[at] as string;
+    return (areDevices ? partition : valueOfSet(partition, Number(key))) || undefined;
+  };
+  const { length: count } = partitions;
+  const rows = { tags: { id: 0, count, value }, deviceOfRow: rowNumbers(0, count), cache: NO_CACHE, cacheKey: "" };
+  return { rows, keys: [] };
+}
+
+/** Returns each partition's number for each of its rows. */
+function repeatNumbers(numbers: Uint32Array, { rows, ends }: PartitionedBatch): Uint32Array {
+  const repeated = new Uint32Array(rows);
+  for (let at = 0, row = 0; at < ends.length; at++)
+    for (const end = ends[at] as number; row < end; row++) repeated[row] = numbers[at] as number;
+  return repeated;
 }
 
 /** Gives each row a constant time, or the value of an item as its time. Each partition has one row. */

@@ -26,7 +26,7 @@ import { readBatch, writeBatch } from "./batch.ts";
 import { DEVICES, readDevices } from "./devices.ts";
 import { readList, readOptional, writeList, writeOptional } from "./lists.ts";
 import { MESSAGE_VERSION, ROW_READERS } from "./rows.ts";
-import { readSetsMessage, SETS, UnencodedSets } from "./sets.ts";
+import { NUMBERED_SETS, readNumberedSets, readSetsMessage, SETS, UnencodedSets } from "./sets.ts";
 
 export type Message =
   /** The group's series in path order. They may span several messages; `last` marks the final one. */
@@ -45,7 +45,7 @@ export type Message =
   | DevicesMessage
   | SetsMessage;
 
-/** The second byte of a message. Rows have the kinds 2 to 5, devices the kind 8, and tag sets the kind 9. */
+/** The second byte of a message. Rows have the kinds 2 to 5, devices the kind 8, and tag sets 9 and 12. */
 const SERIES = 1;
 const COUNTS = 6;
 /** All last points of a group, with their names unless the coordinator has them cached. */
@@ -210,6 +210,7 @@ const READERS: Readonly<Record<number, (input: ByteReader) => Message>> = {
   [SERIES]: readSeries,
   [DEVICES]: readDevices,
   [SETS]: readSetsMessage,
+  [NUMBERED_SETS]: readNumberedSets,
   [COUNTS]: (input) => ({
     kind: "blocks",
     blocks: { inRange: input.u53(), decoded: input.u53(), rows: input.u53(), files: input.u53() },

@@ -1,49 +1,72 @@
-import { type ByteReader, ByteWriter, type UnencodedMessage } from "@ringtide/common";
-import { bytesOf } from "@ringtide/tsfile";
+import { ByteReader, ByteWriter, type UnencodedMessage } from "@ringtide/common";
+import { bytesOf, type ColumnBatch, DataType } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
 import { readList, writeList } from "./lists.ts";
 import { MESSAGE_VERSION } from "./rows.ts";
 
-/* The message of ALIGN BY TAGS. */
+/* The messages of ALIGN BY TAGS. The first kind names the devices of its rows, and the second only the new ones. */
 
 export const SETS = 9;
+export const NUMBERED_SETS = 12;
 
-export function encodeSets({ sets, ends, devices, deviceOfRow, batch }: Omit<SetsMessage, "kind">): Uint8Array {
+function encodeSets({ sets, ends, devices, deviceOfRow, batch, numbering }: SetsMessage): Uint8Array {
   const out = new ByteWriter(batchBytes(batch) + deviceOfRow.byteLength + 32 * sets.length + 256 * devices.length);
-  writeBatch(out.u8(MESSAGE_VERSION).u8(SETS), batch);
+  out.u8(MESSAGE_VERSION).u8(numbering === undefined ? SETS : NUMBERED_SETS);
+  if (numbering !== undefined) out.u32(numbering.known).bytes(encodedBatch(numbering.tags));
+  writeBatch(out, batch);
   writeTexts(out, sets);
   for (const end of ends) out.u32(end);
   writeTexts(out, devices);
   return out.raw(bytesOf(deviceOfRow)).view();
 }
 
+/** The tags get their own bytes, because `readBatch` allocates for all that remain. */
+function encodedBatch(batch: ColumnBatch): Uint8Array {
+  const out = new ByteWriter(batchBytes(batch));
+  writeBatch(out, batch);
+  return out.view();
+}
+
 /** Spares a coordinator on the same node the copying of all columns and paths. */
 export class UnencodedSets implements UnencodedMessage {
   readonly message: SetsMessage;
   readonly length: number;
+  readonly #forOtherNode: () => SetsMessage;
 
-  constructor(message: SetsMessage, length: number) {
+  /** `message` refers to the whole selection, and `forOtherNode` returns one that has only the devices of its rows. */
+  constructor(message: SetsMessage, length: number, forOtherNode: () => SetsMessage) {
     this.message = message;
     this.length = length;
+    this.#forOtherNode = forOtherNode;
   }
 
   encode(): Uint8Array {
-    return encodeSets(this.message);
+    return encodeSets(this.#forOtherNode());
   }
 }
 
-export function readSetsMessage(input: ByteReader): SetsMessage {
+export function readNumberedSets(input: ByteReader): SetsMessage {
+  const known = input.u32();
+  const tags = readBatch(new ByteReader(input.bytes(), "tags of devices"));
+  const message = readSetsMessage(input, known);
+  if (tags.rows !== message.devices.length || tags.columns.some(({ type }) => type !== DataType.TEXT))
+    input.fail("tags do not match their devices");
+  return { ...message, numbering: { known, tags } };
+}
+
+export function readSetsMessage(input: ByteReader, knownDevices = 0): SetsMessage {
   const { rows, times, columns } = readBatch(input);
   const sets = readTexts(input);
   const ends = sets.map(() => input.u32());
   if (times === undefined || ends.at(-1) !== rows || ends.some((end, at) => end < (ends[at - 1] ?? 0)))
     input.fail("rows of tag sets lack their times or their sets");
   const devices = readTexts(input);
-  const deviceOfRow = new Uint32Array(new Uint8Array(input.raw(devices.length === 0 ? 0 : 4 * rows)).buffer);
+  const count = knownDevices + devices.length;
+  const deviceOfRow = new Uint32Array(new Uint8Array(input.raw(count === 0 ? 0 : 4 * rows)).buffer);
   for (let row = 0; row < deviceOfRow.length; row++)
-    if ((deviceOfRow[row] as number) >= devices.length) input.fail("row of an unknown device");
+    if ((deviceOfRow[row] as number) >= count) input.fail("row of an unknown device");
   return { kind: "sets", sets, ends, devices, deviceOfRow, batch: { rows, times, columns } };
 }
 

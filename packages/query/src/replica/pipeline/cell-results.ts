@@ -231,7 +231,7 @@ class BatchBuilder {
       const columns = layout.map((type, at) => combine(sources[at] ?? [], type, rows));
       parts.set(layout, { rows, times: { base: this.#labels.base, offsets }, columns });
     }
-    return { devices: this.#devices, rows: this.#rows, parts };
+    return { devices: this.#devices, rows: this.#rows, parts, isCopy: true };
   }
 
   #cellsOf(shape: PlannedShape): ShapeCells {

@@ -1,25 +1,10 @@
-/* The three released kinds of messages with rows. Every release must be able to coordinate, so none can replace another. */
-import { pathWeight, type ReadMessage } from "@ringtide/common";
-import {
-  type Column,
-  type ColumnBatch,
-  DataType,
-  emptyColumn,
-  sliceBatch,
-  TagColumn,
-  type TaggedRows,
-  type TimeVector,
-} from "@ringtide/tsfile";
-import type { AggregateColumn, DevicePart, DeviceRun, Fragment, SetsOperation } from "../../model.ts";
+/* The messages with rows by time and by device. Every release must be able to coordinate, so neither can replace the other. */
+import { pathWeight } from "@ringtide/common";
+import { type Column, type ColumnBatch, DataType, sliceBatch } from "@ringtide/tsfile";
+import type { AggregateColumn, DevicePart, DeviceRun, Fragment } from "../../model.ts";
 import { encodeDevices, encodeOneDevice } from "../../wire/devices.ts";
 import { encodeRows } from "../../wire/rows.ts";
-import { encodeSets, UnencodedSets } from "../../wire/sets.ts";
-import { tagOfMember } from "../members.ts";
-import type { ReplicaContext } from "../resolve.ts";
-import { type Members, selectionKey } from "../selection.ts";
 import type { Encoder, Layout, PlannedShape, ResultBatch } from "./model.ts";
-import { maxMessageBytes } from "./pass.ts";
-import { rowSizes } from "./row-buffer.ts";
 
 /** The columns of a device's rows. `aggregates` is empty for raw rows. */
 type ColumnsOf = (device: number) => { readonly layout: Layout; readonly aggregates: readonly AggregateColumn[] };
@@ -134,120 +119,5 @@ export class DevicesEncoder implements Encoder {
   finish(): Iterable<Uint8Array> {
     const last = this.#paths.length - 1;
     return this.#next > last ? [] : this.encode({ devices: [last], rows: [0], parts: new Map() });
-  }
-}
-
-/** What a row takes in a message besides its values, and a set or a text besides its characters. */
-const ROW_BYTES = 8;
-const SET_BYTES = 8;
-const TEXT_BYTES = 4;
-
-type TagCache = Pick<TaggedRows, "cache" | "cacheKey">;
-
-/** Writes `SetsMessage`s. */
-export class SetsEncoder implements Encoder {
-  readonly #operation: SetsOperation;
-  readonly #members: Members;
-  readonly #layout: Layout;
-  readonly #maxBytes: number;
-  readonly #cache: TagCache;
-  /** The first set that no message has named. */
-  #next = 0;
-
-  constructor(operation: SetsOperation, members: Members, layout: Layout, context: ReplicaContext) {
-    this.#operation = operation;
-    this.#members = members;
-    this.#layout = layout;
-    this.#maxBytes = maxMessageBytes(context.budget);
-    this.#cache = { cache: context.derived, cacheKey: operation.tags.length === 0 ? "" : selectionKey(context) };
-  }
-
-  *encode({ devices, rows, parts, isCopy }: ResultBatch): Generator<ReadMessage> {
-    const { keepsEmptySets, items, tags } = this.#operation;
-    const { setOf, sets: names } = this.#members;
-    const namesDevices = items[0]?.name === undefined;
-    const batch = parts.get(this.#layout) as ColumnBatch;
-    const sizeOf = rowSizes(batch);
-    for (let run = 0, runStart = 0, row = 0; run < devices.length; ) {
-      const from = row;
-      const sets: string[] = [];
-      const ends: number[] = [];
-      const named = new MessageDevices(this.#members, tags);
-      let bytes = 0;
-      while (run < devices.length && bytes < this.#maxBytes) {
-        const device = devices[run] as number;
-        const set = keepsEmptySets ? Math.min(this.#next, setOf[device] as number) : (setOf[device] as number);
-        if (sets.length === 0 || set >= this.#next) {
-          sets.push(names[set] as string);
-          bytes += SET_BYTES + (names[set] as string).length;
-        }
-        this.#next = set + 1;
-        if (set === setOf[device]) {
-          const runEnd = runStart + (rows[run] as number);
-          // A set that is named without a row would count as empty, so at least one is taken.
-          for (const first = row; row < runEnd && (row === first || bytes < this.#maxBytes); row++)
-            bytes += ROW_BYTES + sizeOf(row) + (namesDevices ? named.addRow(device) : 0);
-          if (row === runEnd) {
-            run++;
-            runStart = runEnd;
-          }
-        }
-        ends[sets.length - 1] = row - from;
-      }
-      const { times, columns } = sliceBatch(batch, from, row);
-      const deviceOfRow = new Uint32Array(named.ofRows);
-      const all = [...columns, ...named.tagColumns(deviceOfRow, this.#cache)];
-      const sent = { rows: row - from, times: times as TimeVector, columns: all };
-      const message = { kind: "sets", sets, ends, devices: named.names, deviceOfRow, batch: sent } as const;
-      yield isCopy === true ? new UnencodedSets(message, bytes) : encodeSets(message);
-    }
-  }
-
-  finish(): Iterable<ReadMessage> {
-    const { sets, paths } = this.#members;
-    if (!this.#operation.keepsEmptySets || this.#next === sets.length) return [];
-    const columns = this.#layout.map((type) => emptyColumn(type, 0));
-    const batch = { rows: 0, times: { base: 0n, offsets: new Float64Array(0) }, columns };
-    return this.encode({ devices: [paths.length - 1], rows: [0], parts: new Map([[this.#layout, batch]]) });
-  }
-}
-
-/** The devices that have rows in one `SetsMessage`, and their values for the selected tags. */
-class MessageDevices {
-  readonly names: string[] = [];
-  /** Each row's position in `names`. */
-  readonly ofRows: number[] = [];
-  readonly #members: Members;
-  readonly #keys: readonly string[];
-  readonly #places = new Map<number, number>();
-
-  constructor(members: Members, keys: readonly string[]) {
-    this.#members = members;
-    this.#keys = keys;
-  }
-
-  /** Returns about the bytes that the device's name and tags add to the message. */
-  addRow(device: number): number {
-    const name = this.#members.names[device] as string;
-    // The tags in a path are together shorter than the path.
-    let bytes = this.#keys.length === 0 ? 0 : TEXT_BYTES * this.#keys.length + name.length;
-    if (this.#members.tags[device] !== undefined)
-      for (const key of this.#keys) bytes += tagOfMember(this.#members, device, key)?.length ?? 0;
-    let place = this.#places.get(device);
-    if (place === undefined) {
-      place = this.names.push(name) - 1;
-      this.#places.set(device, place);
-      bytes += name.length;
-    }
-    this.ofRows.push(place);
-    return bytes;
-  }
-
-  tagColumns(places: Uint32Array, cache: TagCache): readonly Column[] {
-    if (this.#keys.length === 0) return [];
-    const devices = Array.from(this.#places.keys());
-    const { tagPositions } = this.#members;
-    const rows = { tags: tagPositions, deviceOfRow: places.map((place) => devices[place] as number), ...cache };
-    return this.#keys.map((key) => new TagColumn(rows, key));
   }
 }

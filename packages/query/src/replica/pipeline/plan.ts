@@ -24,9 +24,10 @@ import {
 import { seriesToRead } from "../series-list.ts";
 import { checkFilterTypes } from "../series-types.ts";
 import { gridOf } from "./cell-buffer.ts";
-import { DevicesEncoder, RowsEncoder, SetsEncoder } from "./encoders.ts";
+import { DevicesEncoder, RowsEncoder } from "./encoders.ts";
 import { heldInputsOf } from "./held-inputs.ts";
 import type { Encoder, PartitionedList, Pivot, PlannedShape, ReplicaPlan } from "./model.ts";
+import { SetsEncoder } from "./sets-encoder.ts";
 import { compileShape, isOneDevice, kindOf, type Shape } from "./shapes.ts";
 
 type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;

@@ -9,7 +9,6 @@ import {
   columnAt,
   ERA_SPAN,
   emptyColumn,
-  hasBytes,
   rowNumbers,
   type SeriesType,
   storedType,
@@ -17,7 +16,6 @@ import {
   takeTimes,
   typeAt,
   typeName,
-  widthOf,
 } from "@ringtide/tsfile";
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
@@ -346,15 +344,4 @@ function nullColumns(layout: Layout, rows: number): Column[] {
     ofType[type] ??= emptyColumn(type, rows);
     return ofType[type];
   });
-}
-
-/** Returns a function for the memory of a row's values. */
-export function rowSizes({ columns }: ColumnBatch): (row: number) => number {
-  const fixedBytes = columns.reduce((bytes, { type }) => bytes + widthOf(type), 0);
-  const texts = columns.filter(hasBytes).map(({ values }) => values.offsets);
-  return (row) => {
-    let bytes = fixedBytes;
-    for (const offsets of texts) bytes += (offsets[row + 1] as number) - (offsets[row] as number);
-    return bytes;
-  };
 }

@@ -4,7 +4,7 @@ const READING = "packages/engine/src/reading";
 const CACHED = "packages/engine/src/sources/cached-statistics.ts";
 const FLEET_SCAN = "packages/engine/src/scanning/fleet-scan.ts";
 const LAST_ROWS = "packages/engine/src/scanning/last-rows.ts";
-const ENCODERS = "packages/query/src/replica/pipeline/encoders.ts";
+const ENCODERS = "packages/query/src/replica/pipeline/sets-encoder.ts";
 
 /** Bugs in the shortcuts of reads. `speed-mutations.faults.test.ts` names the test that finds each. */
 export const SPEED_MUTATIONS: readonly Mutation[] = [
@@ -102,15 +102,15 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "local-message-shares-a-cache",
     file: ENCODERS,
-    pattern: "yield isCopy === true ?",
-    replacement: "yield true ?",
+    pattern: "isCopy === true ? part",
+    replacement: "true ? part",
     what: "a message that is not encoded refers to the memory of the engine",
   },
   {
     name: "local-message-not-charged",
     file: ENCODERS,
-    pattern: "new UnencodedSets(message, bytes)",
-    replacement: "new UnencodedSets(message, 0)",
+    pattern: "new UnencodedSets(message, bytes,",
+    replacement: "new UnencodedSets(message, 0,",
     what: "a message that is not encoded takes no memory of its query",
   },
   {

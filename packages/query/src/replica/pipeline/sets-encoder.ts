@@ -1,0 +1,297 @@
+/* Writes the messages of ALIGN BY TAGS. Devices and sets stay numbers of the selection, unless a message leaves the node. */
+
+import type { ReadMessage } from "@ringtide/common";
+import {
+  type ColumnBatch,
+  concatColumns,
+  emptyColumn,
+  hasBytes,
+  sliceBatch,
+  TagColumn,
+  type TaggedRows,
+  type TimeVector,
+  widthOf,
+} from "@ringtide/tsfile";
+import type { PartitionTags } from "../../messages.ts";
+import type { SetsMessage, SetsOperation } from "../../model.ts";
+import { UnencodedSets } from "../../wire/sets.ts";
+import { tagOfMember } from "../members.ts";
+import type { ReplicaContext } from "../resolve.ts";
+import { type Members, selectionKey } from "../selection.ts";
+import type { Encoder, Layout, ResultBatch } from "./model.ts";
+import { maxMessageBytes } from "./pass.ts";
+
+/** What a row takes in a message besides its values, and a set or a text besides its characters. */
+const ROW_BYTES = 12;
+const SET_BYTES = 8;
+const TEXT_BYTES = 4;
+/** What the coordinator needs to keep a name or a tag, besides its characters. */
+const KEPT_TEXT_BYTES = 40;
+/** The tags of a message's rows may take this many times its size, if a reader repeats them in each row. */
+const MAX_TAG_EXPANSION = 4;
+/** The values of fewer sets are rendered faster than their texts are looked up. */
+const MANY_SETS = 256;
+/** A response that keeps starting again could overflow the 32 bits of a serial number. */
+const MAX_SERIAL = 2 ** 30;
+const NO_DEVICES = new Uint32Array(0);
+
+/** The rows of a batch that no message has taken. */
+interface Remaining extends Pick<ResultBatch, "devices" | "rows"> {
+  readonly batch: ColumnBatch;
+  run: number;
+  runStart: number;
+  row: number;
+}
+
+/** The content of one message. */
+interface Cut {
+  readonly sets: string[];
+  readonly ends: number[];
+  /** The number of each set in the selection. */
+  readonly setNumbers: number[];
+  readonly bytes: number;
+}
+
+export class SetsEncoder implements Encoder {
+  readonly #operation: SetsOperation;
+  readonly #members: Members;
+  readonly #layout: Layout;
+  readonly #maxBytes: number;
+  readonly #context: ReplicaContext;
+  /** Undefined for aggregates, whose rows have no devices. */
+  readonly #numbers: DeviceNumbers | undefined;
+  #selectionKey: string | undefined;
+  /** The first set that no message has named. */
+  #next = 0;
+
+  constructor(operation: SetsOperation, members: Members, layout: Layout, context: ReplicaContext) {
+    this.#operation = operation;
+    this.#members = members;
+    this.#layout = layout;
+    this.#maxBytes = maxMessageBytes(context.budget);
+    this.#context = context;
+    this.#numbers = operation.items[0]?.name === undefined ? new DeviceNumbers(members, operation) : undefined;
+  }
+
+  *encode({ devices, rows, parts, isCopy }: ResultBatch): Generator<ReadMessage> {
+    const part = parts.get(this.#layout) as ColumnBatch;
+    const batch = isCopy === true ? part : copyOf(part);
+    const deviceOfRow = this.#numbers === undefined ? NO_DEVICES : new Uint32Array(batch.rows);
+    const remaining = { devices, rows, batch, run: 0, runStart: 0, row: 0 };
+    while (remaining.run < devices.length) {
+      const from = remaining.row;
+      this.#numbers?.beginMessage(this.#members.setOf[devices[remaining.run] as number] as number);
+      const cut = this.#cut(remaining, deviceOfRow);
+      yield this.#messageOf(cut, sliceBatch(batch, from, remaining.row), deviceOfRow.subarray(from, remaining.row));
+    }
+  }
+
+  finish(): Iterable<ReadMessage> {
+    const { sets, setOf } = this.#members;
+    if (!this.#operation.keepsEmptySets || this.#next === sets.length) return [];
+    const columns = this.#layout.map((type) => emptyColumn(type, 0));
+    const batch = { rows: 0, times: { base: 0n, offsets: new Float64Array(0) }, columns };
+    return this.encode({ devices: [setOf.length - 1], rows: [0], parts: new Map([[this.#layout, batch]]) });
+  }
+
+  /** Advances over the rows of one message, and sets their devices. */
+  #cut(remaining: Remaining, deviceOfRow: Uint32Array): Cut {
+    const { keepsEmptySets } = this.#operation;
+    const { setOf, sets: names } = this.#members;
+    const { devices, rows, batch, row: from } = remaining;
+    const numbers = this.#numbers;
+    const maxBytes = this.#maxBytes;
+    const maxTagBytes = MAX_TAG_EXPANSION * maxBytes;
+    const rowBytes = batch.columns.reduce((sum, { type }) => sum + widthOf(type), ROW_BYTES);
+    const texts = batch.columns.filter(hasBytes).map(({ values }) => values.offsets);
+    const sets: string[] = [];
+    const ends: number[] = [];
+    const setNumbers: number[] = [];
+    let { run, runStart, row } = remaining;
+    let next = this.#next;
+    let bytes = 0;
+    let tagBytes = 0;
+    while (run < devices.length && bytes < maxBytes && tagBytes < maxTagBytes) {
+      const device = devices[run] as number;
+      const ownSet = setOf[device] as number;
+      const set = keepsEmptySets && next < ownSet ? next : ownSet;
+      if (sets.length === 0 || set >= next) {
+        sets.push(names[set] as string);
+        setNumbers.push(set);
+        bytes += SET_BYTES + (names[set] as string).length;
+      }
+      next = set + 1;
+      if (set === ownSet) {
+        const runEnd = runStart + (rows[run] as number);
+        const isNamed = numbers !== undefined && row < runEnd;
+        if (isNamed) bytes += numbers.add(device);
+        const ownTagBytes = isNamed ? numbers.tagBytesOf(device) : 0;
+        const ownRowBytes = rowBytes + (isNamed && numbers.repeatsTags ? ownTagBytes : 0);
+        // A set that is named without a row would count as empty, so at least one is taken.
+        for (
+          const first = row;
+          row < runEnd && (row === first || (bytes < maxBytes && tagBytes < maxTagBytes));
+          row++
+        ) {
+          bytes += texts.length === 0 ? ownRowBytes : ownRowBytes + textBytesAt(texts, row);
+          tagBytes += ownTagBytes;
+          if (isNamed) deviceOfRow[row] = device;
+        }
+        if (row === runEnd) {
+          run++;
+          runStart = runEnd;
+        }
+      }
+      ends[sets.length - 1] = row - from;
+    }
+    this.#next = next;
+    remaining.run = run;
+    remaining.runStart = runStart;
+    remaining.row = row;
+    return { sets, ends, setNumbers, bytes };
+  }
+
+  #messageOf({ sets, ends, setNumbers, bytes }: Cut, values: ColumnBatch, deviceOfRow: Uint32Array): UnencodedSets {
+    const batch = { rows: values.rows, times: values.times as TimeVector, columns: values.columns };
+    const message: SetsMessage = {
+      kind: "sets",
+      sets,
+      ends,
+      devices: this.#numbers === undefined ? [] : this.#members.names,
+      deviceOfRow,
+      batch: { ...batch, columns: [...batch.columns, ...this.#tagColumns(deviceOfRow)] },
+      setTags: this.#setTags(setNumbers),
+    };
+    const numbered = this.#numbers?.endMessage(deviceOfRow);
+    return new UnencodedSets(message, bytes, () => (numbered ? this.#withNumbers(message, batch, numbered) : message));
+  }
+
+  /** Replaces the numbers of the selection by those of the response. `untagged` is the batch without its tags. */
+  #withNumbers(message: SetsMessage, untagged: SetsMessage["batch"], numbered: NumberedRows): SetsMessage {
+    const { known, added, deviceOfRow } = numbered;
+    const devices = added.map((device) => message.devices[device] as string);
+    if (this.#operation.maxNameBytes === undefined) return { ...message, devices, deviceOfRow };
+    const tags = { rows: added.length, times: undefined, columns: this.#tagColumns(new Uint32Array(added)) };
+    return { ...message, devices, deviceOfRow, batch: untagged, numbering: { known, tags } };
+  }
+
+  #tagColumns(devices: Uint32Array): TagColumn[] {
+    const { tags } = this.#operation;
+    if (tags.length === 0) return [];
+    const rows = this.#taggedRows(devices);
+    return tags.map((key) => new TagColumn(rows, key));
+  }
+
+  #setTags(setNumbers: readonly number[]): PartitionTags | undefined {
+    const { keys, isForTagGroups } = this.#operation;
+    const { sets, starts } = this.#members;
+    if (sets.length < MANY_SETS || isForTagGroups === true) return undefined;
+    const devices = new Uint32Array(setNumbers.length);
+    for (let at = 0; at < devices.length; at++) devices[at] = starts[setNumbers[at] as number] as number;
+    return { rows: this.#taggedRows(devices), keys };
+  }
+
+  #taggedRows(devices: Uint32Array): TaggedRows {
+    this.#selectionKey ??= selectionKey(this.#context);
+    const { derived } = this.#context;
+    return { tags: this.#members.tagPositions, deviceOfRow: devices, cache: derived, cacheKey: this.#selectionKey };
+  }
+}
+
+function textBytesAt(texts: readonly Uint32Array[], row: number): number {
+  let bytes = 0;
+  for (const offsets of texts) bytes += (offsets[row + 1] as number) - (offsets[row] as number);
+  return bytes;
+}
+
+/** A message outlives the scan's buffers, and must not let its reader change a cache. */
+function copyOf({ rows, times, columns }: ColumnBatch): ColumnBatch {
+  return {
+    rows,
+    times: times && { base: times.base, offsets: times.offsets.slice() },
+    columns: columns.map((column) => concatColumns([column])),
+  };
+}
+
+/** The devices of a message, in the numbers of the response. */
+interface NumberedRows {
+  /** How many devices earlier messages have named. */
+  readonly known: number;
+  /** The members that get the next numbers. */
+  readonly added: readonly number[];
+  readonly deviceOfRow: Uint32Array;
+}
+
+/** Numbers the members in the order in which a response first has their rows. */
+class DeviceNumbers {
+  /** True if the coordinator needs each message to be complete, with its names, and with tags in each row. */
+  readonly repeatsTags: boolean;
+  readonly #members: Members;
+  readonly #keys: readonly string[];
+  readonly #maxBytes: number;
+  /** For each member, `#total` after it was last added. It has a number if that is above `#forgotten`. */
+  readonly #serials: Uint32Array;
+  readonly #tagBytes: Uint32Array;
+  #total = 0;
+  #forgotten = 0;
+  /** What the coordinator keeps for the numbered members. */
+  #keptBytes = 0;
+  #firstSet = -1;
+  #added: number[] = [];
+
+  constructor(members: Members, { tags, maxNameBytes }: SetsOperation) {
+    this.repeatsTags = maxNameBytes === undefined;
+    this.#members = members;
+    this.#keys = tags;
+    this.#maxBytes = maxNameBytes ?? 0;
+    this.#serials = new Uint32Array(members.setOf.length);
+    this.#tagBytes = tags.length === 0 ? NO_DEVICES : new Uint32Array(members.setOf.length);
+  }
+
+  /** Starts again if the names are too many, or are those of earlier sets, which cannot recur. */
+  beginMessage(firstSet: number): void {
+    if (firstSet !== this.#firstSet || this.#keptBytes > this.#maxBytes) {
+      this.#forgotten = this.#total;
+      this.#keptBytes = 0;
+    }
+    if (this.#forgotten === this.#total && this.#total > MAX_SERIAL) {
+      this.#serials.fill(0);
+      this.#total = 0;
+      this.#forgotten = 0;
+    }
+    this.#firstSet = firstSet;
+    this.#added = [];
+  }
+
+  /** Returns about the bytes that a member adds to the message: its name and tags, unless it has a number. */
+  add(device: number): number {
+    if ((this.#serials[device] as number) > this.#forgotten) return 0;
+    this.#serials[device] = ++this.#total;
+    this.#added.push(device);
+    const { length } = this.#members.names[device] as string;
+    const keys = this.#keys;
+    let storedBytes = 0;
+    if (this.#members.tags[device] !== undefined)
+      for (const key of keys) storedBytes += tagOfMember(this.#members, device, key)?.length ?? 0;
+    // The tags in a path are together shorter than the path, and most are short.
+    const pathBytes = keys.length === 0 ? 0 : length;
+    const tagBytes = TEXT_BYTES * keys.length + pathBytes + storedBytes;
+    if (keys.length > 0) this.#tagBytes[device] = tagBytes;
+    this.#keptBytes += length + KEPT_TEXT_BYTES * (1 + keys.length) + storedBytes;
+    return TEXT_BYTES + length + (this.repeatsTags ? 0 : tagBytes);
+  }
+
+  /** At least the size of the selected tags of a member that was added. */
+  tagBytesOf(device: number): number {
+    return this.#keys.length === 0 ? 0 : (this.#tagBytes[device] as number);
+  }
+
+  endMessage(members: Uint32Array): NumberedRows {
+    const serials = this.#serials;
+    const first = this.#forgotten + 1;
+    const deviceOfRow = new Uint32Array(members.length);
+    for (let row = 0; row < members.length; row++)
+      deviceOfRow[row] = (serials[members[row] as number] as number) - first;
+    return { known: this.#total - this.#forgotten - this.#added.length, added: this.#added, deviceOfRow };
+  }
+}
