@@ -108,18 +108,18 @@ const ENTRY_BYTES = 128;
 
 /** An LRU cache that is bounded by the total size of its entries. */
 export class ByteCache<T> extends RecentlyUsed<T> {
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
 
   constructor(maxBytes: number) {
     super();
-    this.#maxBytes = maxBytes;
+    this.maxBytes = maxBytes;
   }
 
   /** A value larger than the whole cache is not stored, but still removes the key's previous value. */
   override put(key: string, value: T, valueBytes: number): void {
     const sizeBytes = ENTRY_BYTES + 2 * key.length + valueBytes;
-    if (sizeBytes > this.#maxBytes) this.delete(key);
+    if (sizeBytes > this.maxBytes) this.delete(key);
     else super.put(key, value, sizeBytes);
-    this.shrinkTo(this.#maxBytes);
+    this.shrinkTo(this.maxBytes);
   }
 }

@@ -47,7 +47,7 @@ it.each([1, 5])(
   },
 );
 
-it("a selection has another list of tags after ALTER, under the same key", async () => {
+it("a device has another number in the same list of tags after ALTER", async () => {
   const engines = await openEngines();
   const devices = devicesOfGroup(3, "root.g.m.host:h");
   for (const device of devices) write(engines, device, 0n, ["v", DataType.DOUBLE, [1, 2]]);
@@ -64,7 +64,10 @@ it("a selection has another list of tags after ALTER, under the same key", async
   expect((await taggedRows()).tags.id).toBe(before.tags.id);
   alter(engines, devices[1] as string, "v", { tags: new Map([["site", "a"]]) });
   const after = await taggedRows();
-  expect([after.tags.id === before.tags.id, after.cacheKey]).toEqual([false, before.cacheKey]);
+  expect([after.tags.id, after.cacheKey]).toEqual([before.tags.id, before.cacheKey]);
+  const sitesOf = ({ deviceOfRow }: typeof after) =>
+    new Set(Array.from(deviceOfRow, (at) => after.tags.value(at, "site")));
+  expect([sitesOf(before), sitesOf(after)]).toEqual([new Set([undefined]), new Set([undefined, "a"])]);
 });
 
 it("a copy of a tag column is an ordinary column", () => {

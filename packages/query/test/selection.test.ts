@@ -7,7 +7,7 @@ import { amount, SEED } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Engines } from "./support/engines.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { GROUPS, TestCluster } from "./support/test-cluster.ts";
 
 let engines: Engines;
 let cluster: TestCluster;
@@ -18,6 +18,11 @@ function watched(reader: EngineReader): EngineReader {
   const { schema } = reader;
   const ofDevice = schema.ofDevice.bind(schema);
   const matchDevices = schema.matchDevices.bind(schema);
+  const entryOf = schema.device.bind(schema);
+  schema.device = (device) => {
+    visited.add(device);
+    return entryOf(device);
+  };
   schema.ofDevice = (device) => {
     visited.add(device);
     return ofDevice(device);
@@ -64,10 +69,10 @@ describe("while devices are being added to a fleet", () => {
     "TAGS(rack) = 'r1' AND TAGS(team) = 't2'",
     "TAGS(rack) = 'r2' AND TAGS(team) NOT REGEXP '[1-9]'",
     "TAGS(host) REGEXP '^h12.$'",
-  ])("a new condition visits only the ten devices that it selects: %s", async (condition) => {
+  ])("a new condition visits only one selected device in each group: %s", async (condition) => {
     for (const alignment of ["DEVICE", "TAGS(host)"]) {
       const cost = await costOf(`SELECT * FROM root.t.cpu.** WHERE ${condition} ALIGN BY ${alignment}`);
-      expect(cost).toEqual({ rows: 10, visits: 10 });
+      expect(cost).toEqual({ rows: 10, visits: GROUPS.length });
     }
   });
 
@@ -82,10 +87,20 @@ describe("while devices are being added to a fleet", () => {
     expect(await costOf({ kind: "summary", ...ofInfluxQl, tagCondition })).toEqual({ rows: 1, visits: 0 });
   });
 
-  it.each(["DEVICE", "TAGS(host)"])("a repeated ALIGN BY %s visits only the new devices", async (alignment) => {
-    const statement = `SELECT * FROM root.t.cpu.** ALIGN BY ${alignment}`;
-    await cluster.rows(statement);
-    expect(await costOf(statement)).toEqual({ rows: HOSTS + added, visits: 0 });
+  it.each(["DEVICE", "TAGS(host)"])("ALIGN BY %s visits at most one older device in each group", async (alignment) => {
+    for (const items of ["*", "*", "v"]) {
+      const { rows, visits } = await costOf(`SELECT ${items} FROM root.t.cpu.** ALIGN BY ${alignment}`);
+      expect(rows).toBe(HOSTS + added);
+      expect(visits).toBeLessThanOrEqual(GROUPS.length);
+    }
+  });
+
+  it("a dropped device does not make the next query visit the others", async () => {
+    const device = "root.t.cpu.host:h5.rack:r5.team:t5";
+    engines.apply(engines.engineOf(device), { kind: "deleteSeries", patterns: [device] });
+    const { rows, visits } = await costOf("SELECT * FROM root.t.cpu.** ALIGN BY TAGS(host)");
+    expect(rows).toBe(HOSTS + added - 1);
+    expect(visits).toBeLessThanOrEqual(1 + GROUPS.length);
   });
 });
 

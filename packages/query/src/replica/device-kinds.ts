@@ -1,14 +1,18 @@
-import { nodesOf, splitSeries } from "@ringtide/common";
+import { endOfNode, nodesOf, splitSeries } from "@ringtide/common";
 import type { ScannedSeries, Series } from "@ringtide/engine";
 import { DataType, seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
-import { levelOfNodes } from "../operators/aggregate-columns.ts";
+import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
+import type { Steps } from "../work.ts";
 import type { NamedSeries } from "./alias-schema.ts";
-import type { SeriesPattern } from "./device-paths.ts";
-import { isForWildcards, neededMeasurements, type ReplicaContext, resolvedAs } from "./resolve.ts";
-import { storedTagOf, tagGroupOf } from "./series-tags.ts";
+import type { DevicePaths, SeriesPattern } from "./device-paths.ts";
+import { DEVICES_PER_STEP, type DeviceRows, HAS_ALIASES, OWN_KIND } from "./device-rows.ts";
+import { type ChosenRows, MEMORY_PARTS } from "./device-walk.ts";
+import { checkSeriesCount, isForWildcards, neededMeasurements, type ReplicaContext, resolvedAs } from "./resolve.ts";
+import { type ColumnSource, encodedColumn, NO_CODE, type RowColumn } from "./row-columns.ts";
+import { storedTagOf, type Tagged, tagGroupOf } from "./series-tags.ts";
 
 /**
  * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a
@@ -51,9 +55,10 @@ interface Signature {
 /** Assigns kinds to devices. Patterns are matched against measurements once per kind, not once per series. */
 export class DeviceKinds {
   /** In order of first appearance. */
-  readonly byKey: Map<string, DeviceKind>;
+  readonly byKey = new Map<string, DeviceKind>();
   readonly #context: ReplicaContext;
   readonly #levels: readonly number[] | undefined;
+  readonly #isForTagGroups: boolean;
   readonly #filtered: readonly string[];
   readonly #companions: ReadonlySet<string>;
   /** For a resumed fragment, the measurements that have a column. */
@@ -61,13 +66,12 @@ export class DeviceKinds {
   /** Neighbors are usually of the same kind, and comparing with the last one needs no key. */
   #last: { readonly signature: Signature; readonly kind: DeviceKind | undefined } | undefined;
 
-  /** `earlier` has the kinds of an earlier walk with the same selection. */
-  constructor(context: ReplicaContext, earlier?: ReadonlyMap<string, DeviceKind>) {
+  constructor(context: ReplicaContext) {
     const { operation, held, tagKeys, resumed } = context.fragment;
     this.#context = context;
-    this.byKey = new Map(earlier);
     this.#known = resumed && new Set(resumed.series.map(measurementKey));
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
+    this.#isForTagGroups = operation.kind === "sets" && operation.isForTagGroups === true;
     this.#companions = new Set(context.fragment.pathTags?.companions);
     this.#filtered =
       held !== undefined || filtersEachDevice(context.fragment) ? Array.from(neededMeasurements(context.fragment)) : [];
@@ -97,18 +101,40 @@ export class DeviceKinds {
     }
     if (ids !== undefined)
       for (const one of all) if (!ids.has(one.id) && this.#companions.has(one.measurement)) series.push(one);
-    const level = this.#levels === undefined ? this.#tagGroup(device, nodes.length) : levelOfNodes(nodes, this.#levels);
-    const signature = { patterns, series, candidates: count, level };
+    const signature = { patterns, series, candidates: count, level: this.#levelOf(device) };
     if (this.#last === undefined || !this.#isSame(signature, this.#last.signature))
       this.#last = { signature, kind: this.#kindOf(signature) };
     return this.#last.kind;
   }
 
   /** A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind. */
-  #tagGroup(device: string, depth: number): string {
-    const { tagKeys, operation } = this.#context.fragment;
-    if (operation.kind === "sets" && operation.isForTagGroups === true) return `${depth} ${device.includes(":")}`;
-    return tagKeys === undefined ? "" : depth + tagGroupOf({ device }, tagKeys);
+  #levelOf(device: string): string {
+    const { tagKeys } = this.#context.fragment;
+    if (this.#levels !== undefined) return levelOfDevice(device, this.#levels);
+    if (this.#isForTagGroups) return `${depthOf(device)} ${device.includes(":")}`;
+    return tagKeys === undefined ? "" : depthOf(device) + tagGroupOf({ device }, tagKeys);
+  }
+
+  /** A row's place is what decides its kind apart from its series. It is empty if no pattern matches the device. */
+  placesOf(paths: DevicePaths): ColumnSource {
+    const { tagKeys } = this.#context.fragment;
+    const textOf = (row: Tagged): string => {
+      const match = paths.matchOf(row.device);
+      if (match === "") return match;
+      const stored = tagKeys === undefined || row.tags === undefined ? "" : storedTagsOf(row, tagKeys);
+      return match + this.#levelOf(row.device) + stored;
+    };
+    return {
+      name: `places ${JSON.stringify([this.#levels, this.#isForTagGroups, tagKeys])} ${paths.deviceParts}`,
+      textOf,
+    };
+  }
+
+  /** False if the fragment names a measurement that the device lacks, and that another device may have as an alias. */
+  ignoresAliases(device: string, patterns: readonly SeriesPattern[]): boolean {
+    const stored = new Set(this.#context.reader.schema.ofDevice(device).map(({ measurement }) => measurement));
+    const names = [...patterns.flatMap(({ measurement }) => measurement ?? []), ...this.#filtered];
+    return names.every((name) => stored.has(name));
   }
 
   #candidates(device: string, patterns: readonly SeriesPattern[]): NamedSeries[] {
@@ -179,6 +205,116 @@ export class DeviceKinds {
     if (known !== undefined) return known;
     budget.reserve(kindBytes(kind));
     this.byKey.set(key, kind);
+    return kind;
+  }
+}
+
+function depthOf(device: string): number {
+  let depth = 0;
+  for (let start = 0; start < device.length; start = endOfNode(device, start) + 1) depth++;
+  return depth;
+}
+
+function storedTagsOf(row: Tagged, keys: readonly string[]): string {
+  return JSON.stringify(keys.map((key) => storedTagOf(row, key) ?? null));
+}
+
+/** Consecutive selected devices of a table, with the kind of each. */
+export interface SelectedRows {
+  readonly table: DeviceRows;
+  readonly rows: Uint32Array;
+  readonly kinds: readonly DeviceKind[];
+}
+
+/** The work of a row whose class is known, as a share of that of finding a kind. */
+const KNOWN_ROWS_PER_DEVICE = 512;
+/** The most classes that are remembered. Beyond it, each device has series of its own. */
+const MAX_CLASSES = 65_536;
+
+/** Assigns kinds to rows. Rows with the same kind in the schema and the same place are a class, and share one lookup. */
+export class RowKinds {
+  readonly kinds: DeviceKinds;
+  readonly #context: ReplicaContext;
+  readonly #paths: DevicePaths;
+  readonly #maxKinds: number | undefined;
+  /** By the kind in the table and the code of the place. Null for a class of which nothing is selected. */
+  readonly #classes = new Map<number, Map<number, DeviceKind | null>>();
+  #classCount = 0;
+  #places: RowColumn | undefined;
+
+  /** It fails with QUERY_TOO_LARGE as soon as it finds more than `maxKinds`. */
+  constructor(context: ReplicaContext, paths: DevicePaths, maxKinds?: number) {
+    this.kinds = new DeviceKinds(context);
+    this.#context = context;
+    this.#paths = paths;
+    this.#maxKinds = maxKinds;
+  }
+
+  /** Leaves out the devices of which the patterns select no series. It reuses the array of the rows. */
+  *of(chosen: ChosenRows): Steps<SelectedRows> {
+    const context = this.#context;
+    const { table, rows } = chosen;
+    const kinds: DeviceKind[] = [];
+    if (rows.length > 1) {
+      const maxBytes = Math.max(table.sizeBytes, context.budget.maxBytes / MEMORY_PARTS);
+      const places = yield* encodedColumn(context, table, rows, this.kinds.placesOf(this.#paths), maxBytes);
+      if (places !== this.#places) this.#forgetClasses();
+      this.#places = places;
+    } else this.#places = undefined;
+    for (let at = this.#addSome(chosen, 0, kinds); at < rows.length; at = this.#addSome(chosen, at, kinds)) yield;
+    return { table, rows: rows.subarray(0, kinds.length), kinds };
+  }
+
+  #forgetClasses(): void {
+    this.#classes.clear();
+    this.#classCount = 0;
+  }
+
+  /** Returns the position at which a pause is due. */
+  #addSome(chosen: ChosenRows, from: number, kinds: DeviceKind[]): number {
+    const { table, rows } = chosen;
+    const { kinds: tableKinds, hasMixedTags } = table;
+    const codes = this.#places?.codes;
+    let lastTableKind = OWN_KIND;
+    let lastPlace = NO_CODE;
+    let shared: DeviceKind | null | undefined;
+    let at = from;
+    for (let work = 0; at < rows.length && work < DEVICES_PER_STEP * KNOWN_ROWS_PER_DEVICE; at++, work++) {
+      const row = rows[at] as number;
+      const tableKind = hasMixedTags && this.#dependsOnTags(chosen, row) ? OWN_KIND : (tableKinds[row] as number);
+      const place = codes === undefined ? NO_CODE : (codes[row] as number);
+      if (shared === undefined || tableKind !== lastTableKind || place !== lastPlace)
+        shared = this.#classes.get(tableKind)?.get(place);
+      lastTableKind = tableKind;
+      lastPlace = place;
+      let kind = shared;
+      if (kind === undefined) {
+        kind = this.#lookUp(chosen, row, tableKind, place);
+        work += KNOWN_ROWS_PER_DEVICE * (1 + (kind?.selected ?? 0));
+      }
+      if (kind !== null) rows[kinds.push(kind) - 1] = row;
+    }
+    return at;
+  }
+
+  /** True if the different tags of a device's series decide which of them are selected, or their columns. */
+  #dependsOnTags({ table, partly }: ChosenRows, row: number): boolean {
+    if (!table.isMixed(row)) return false;
+    return this.#context.fragment.tagKeys !== undefined || partly?.has(table.paths[row] as string) === true;
+  }
+
+  #lookUp({ table, partly }: ChosenRows, row: number, tableKind: number, place: number): DeviceKind | null {
+    const device = table.paths[row] as string;
+    const patterns = this.#paths.patternsOf(device);
+    const kind = this.kinds.of(device, patterns, partly?.get(device)) ?? null;
+    checkSeriesCount(this.kinds.byKey.size, this.#maxKinds);
+    if (tableKind === OWN_KIND || place === NO_CODE || this.#classCount === MAX_CLASSES) return kind;
+    // The device may have changed during a pause, and then no longer stands for its class.
+    if (!table.isCurrent(row, this.#context.reader.schema)) return kind;
+    if ((tableKind & HAS_ALIASES) !== 0 && !this.kinds.ignoresAliases(device, patterns)) return kind;
+    const byPlace = this.#classes.get(tableKind) ?? new Map<number, DeviceKind | null>();
+    this.#classes.set(tableKind, byPlace.set(place, kind));
+    this.#classCount++;
     return kind;
   }
 }

@@ -198,11 +198,12 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
   const maxSeries = budget.maxBytes / MEMORY_PARTS / POINT_BYTES;
   const rows = new LastRows(context);
   const filter = compileTimeFilter(context.fragment);
-  for await (const { paths, kinds } of deviceLists(context, found)) {
+  for await (const all of deviceLists(context, found)) {
+    const { paths, kinds } = all;
     for (let from = 0, to = 0; from < paths.length; from = to) {
       for (let series = 0; to < paths.length && (series < maxSeries || to === from); to++)
         series += (kinds[to] as DeviceKind).selected;
-      const list = partOfList({ paths, kinds }, from, to);
+      const list = partOfList(all, from, to);
       const points = await pointsOf(context, list);
       const bufferedBytes = points.sizeBytes;
       budget.reserve(bufferedBytes);
@@ -237,7 +238,7 @@ async function pointsOf(context: ReplicaContext, list: DeviceList): Promise<Last
     passesAll ? undefined : (time) => passes(time, range, filter),
   );
   const seriesOf = (at: number) => (list.kinds[at] as DeviceKind).stored;
-  await reader.last({ devices: list.paths, seriesOf, range, signal }, points);
+  await reader.last({ devices: list.ids ?? list.paths, seriesOf, range, signal }, points);
   return points;
 }
 

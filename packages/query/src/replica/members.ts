@@ -1,102 +1,178 @@
+/* Orders the selected devices by tag set, for ALIGN BY TAGS. */
+
+import type { DeviceTags } from "@ringtide/tsfile";
 import { splitLastNode } from "../expressions/held.ts";
 import type { Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
 import { isInPart, measurementKey } from "../resumed.ts";
 import { comparePaths } from "../series.ts";
-import { markedValue, type TagSet, tagSetOf } from "../set-batch.ts";
-import type { Work } from "../work.ts";
-import { paced, sortOrder } from "../work.ts";
-import { type DeviceKind, kindBytes, storedSeries } from "./device-kinds.ts";
-import type { ReplicaContext } from "./resolve.ts";
-import { neededMeasurements } from "./resolve.ts";
+import type { TagSet } from "../set-batch.ts";
+import { runSteps, type Steps } from "../work.ts";
+import { type DeviceKind, kindBytes, RowKinds, storedSeries } from "./device-kinds.ts";
+import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
+import { DEVICES_PER_STEP, DeviceRows, type RowsView, type StoredTags, sharedRows } from "./device-rows.ts";
+import { DeviceWalk } from "./device-walk.ts";
+import { joined, rowsAt } from "./growing-order.ts";
+import { neededMeasurements, type ReplicaContext } from "./resolve.ts";
+import { type ColumnSource, columnOf, encodedColumn, type RowColumn, tagSetSource } from "./row-columns.ts";
 import {
-  cachedSelection,
-  cacheSelection,
-  DEVICES_PER_STEP,
   type DeviceList,
+  isReusable,
+  isSameState,
   kindsBytes,
-  laterLists,
-  MEMORY_PARTS,
-  type Members,
-  type StoredTags,
-  selectDevices,
+  listOf,
+  selectedIn,
   selectionKey,
+  stateOf,
+  type TableState,
 } from "./selection.ts";
-import { type Tagged, TagPositions, tagOf } from "./series-tags.ts";
 
-interface Member {
-  readonly path: string;
-  readonly kind: DeviceKind;
-  readonly tags: StoredTags;
-  readonly name: string;
-  readonly set: TagSet;
-  /** Its position in the `Members` that are being extended. */
-  readonly previous: number | undefined;
+/**
+ * The members of a group's tag sets, in the order of the result. A member is a device. If the series of a device store
+ * different values for a tag that the query uses, it is several members, each with some of the series.
+ */
+interface OrderedMembers extends DeviceList {
+  /** Each member's row in the table. */
+  readonly rows: Uint32Array;
+  /** Orders the members of a set: the path, followed by the tag values if the device is several members. */
+  readonly names: readonly string[];
+  readonly sets: readonly TagSet[];
+  /** Each member's position in `sets`. */
+  readonly setOf: Uint32Array;
+  /** The first member of each set, followed by the number of members. */
+  readonly starts: Uint32Array;
+  readonly distinctKinds: readonly DeviceKind[];
+  readonly seriesCount: number;
+  /** The memory that a query is charged. */
+  readonly sizeBytes: number;
 }
 
-/** The entries of a member in the lists, and the ids that the engine keeps for it. */
+export interface Members extends OrderedMembers {
+  /** A row keeps its number and its tags while devices are added, so that what is derived from them stays valid. */
+  readonly table: DeviceTags & Pick<DeviceRows, "tagsAt">;
+  /** Names the table in a cache. Its successors have the same key. */
+  readonly tableKey: string;
+}
+
+/** It does not refer to a shared table, which it would keep in memory after its eviction. */
+interface CachedMembers {
+  readonly version: symbol;
+  readonly state: TableState | undefined;
+  readonly ordered: OrderedMembers;
+  readonly ownTable: DeviceRows | undefined;
+}
+
+/** The entries of a member in the lists, and the arrays that scans keep by position. */
 const MEMBER_BYTES = 64;
 const SET_BYTES = 40;
 const ADVICE = "select fewer devices with a condition on tags or a narrower path";
 
-/** Finds the members. Those of an earlier query are reused, and extended by new devices. */
-export async function findMembers(context: ReplicaContext, operation: SetsOperation): Promise<Members> {
-  const { reader, budget, pacer } = context;
-  const key = selectionKey(context);
-  const cached = cachedSelection(context, key);
-  if (cached?.found.version === reader.schema.version && cached.members !== undefined) {
-    budget.reserve(cached.members.sizeBytes, ADVICE);
-    return cached.members;
-  }
-  const beforeBytes = budget.usedBytes;
-  const { found, kindsByKey, added, members: earlier } = await selectDevices(context, key, cached);
-  let members = earlier;
-  if (members === undefined || added !== undefined) {
-    const listed: Member[] = [];
-    const adding = addMembers(context, operation, (earlier && added) ?? found.first, listed);
-    while (adding.next().done !== true) if (pacer.isDue) await pacer.pace();
-    if (found.hasMore)
-      for await (const list of laterLists(context, found))
-        await paced(addMembers(context, operation, list, listed), pacer);
-    members = await paced(orderMembers(context, operation, listed, earlier), pacer);
-  }
-  budget.release(budget.usedBytes - beforeBytes);
-  budget.reserve(members.sizeBytes, ADVICE);
-  cacheSelection(context, { key, found, kindsByKey, members });
-  return members;
+/** Finds the members. Those of an earlier query are reused if none of the candidates has changed. */
+export function findMembers(context: ReplicaContext, operation: SetsOperation): Members | Promise<Members> {
+  return runSteps(selectMembers(context, operation), context.pacer);
 }
 
-function* addMembers(
-  context: ReplicaContext,
-  operation: SetsOperation,
-  { paths, kinds }: DeviceList,
-  members: Member[],
-): Work<void> {
-  const { keys, tags: selected, reversesSets } = operation;
-  const { reader, fragment, budget } = context;
-  const used = reader.schema.hasStoredTags
-    ? [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])]
-    : [];
-  const split = used.length === 0 ? undefined : splitter(context, operation, used);
-  const add = (path: string, kind: DeviceKind, tags: StoredTags, name: string) => {
-    const set = tagSetFor({ device: path, tags }, keys, operation);
-    if (!isInPart(fragment.resumed?.part, set, reversesSets)) return;
-    budget.reserve(MEMBER_BYTES + SET_BYTES + set.length, ADVICE);
-    members.push({ path, kind, tags, name, set, previous: undefined });
+function* selectMembers(context: ReplicaContext, operation: SetsOperation): Steps<Members> {
+  const { fragment, reader, budget, selections: cache } = context;
+  const key = `members ${selectionKey(context)}`;
+  const { version } = reader.schema;
+  const cached = fragment.resumed === undefined ? (cache.get(key) as CachedMembers | undefined) : undefined;
+  let found = cached?.version === version && cached.ownTable && { ordered: cached.ordered, table: cached.ownTable };
+  if (!found) {
+    const paths = devicePathsOf(context);
+    const shared = yield* sharedRows(context, paths);
+    if (cached !== undefined && shared !== undefined && isSameState(cached.state, shared))
+      found = { ordered: cached.ordered, table: cached.ownTable ?? shared.table };
+    else {
+      const beforeBytes = budget.usedBytes;
+      found = yield* orderMembers(context, operation, yield* listDevices(context, paths, shared));
+      budget.release(budget.usedBytes - beforeBytes);
+      const { ordered, table } = found;
+      const ownTable = table === shared?.table ? undefined : table;
+      const entry: CachedMembers = { version, state: stateOf(shared), ordered, ownTable };
+      if (isReusable(context, version, ordered.distinctKinds))
+        cache.put(key, entry, ordered.sizeBytes + (ownTable?.sizeBytes ?? 0));
+    }
+  }
+  budget.reserve(found.ordered.sizeBytes, ADVICE);
+  return { ...found.ordered, table: found.table, tableKey: found.table.key ?? key };
+}
+
+/** Devices or members, as rows of one table. Without `names`, each is named by its path. */
+interface MemberRows {
+  readonly table: DeviceRows;
+  readonly rows: Uint32Array;
+  readonly kinds: readonly DeviceKind[];
+  readonly names?: readonly string[] | undefined;
+}
+
+/** Returns all selected devices in path order. Those of several tables are copied into one. */
+function* listDevices(context: ReplicaContext, paths: DevicePaths, shared: RowsView | undefined): Steps<MemberRows> {
+  const walk = new DeviceWalk(context, paths, shared);
+  const rowKinds = new RowKinds(context, paths, context.fragment.maxSeries);
+  const rowLists: Uint32Array[] = [];
+  let kinds: readonly DeviceKind[] = [];
+  let table: DeviceRows | undefined;
+  for (let chosen = yield* walk.next(); chosen !== undefined; chosen = yield* walk.next()) {
+    const selected = yield* rowKinds.of(chosen);
+    const { rows } = selected;
+    context.budget.reserve(rows.length * MEMBER_BYTES, ADVICE);
+    table ??= walk.isLastTable ? selected.table : new DeviceRows();
+    for (let at = 0; table !== selected.table && at < rows.length; at++) {
+      rows[at] = table.copy(selected.table, rows[at] as number);
+      if ((at + 1) % (DEVICES_PER_STEP * DEVICES_PER_STEP) === 0) yield;
+    }
+    rowLists.push(rows);
+    kinds = kinds.length === 0 ? selected.kinds : kinds.concat(selected.kinds);
+  }
+  table ??= new DeviceRows();
+  const rows = rowLists.length === 1 ? (rowLists[0] as Uint32Array) : joined(rowLists);
+  return membersAt({ table, rows, kinds }, yield* table.sort(rows, true));
+}
+
+function membersAt({ table, rows, kinds, names }: MemberRows, positions: Uint32Array): MemberRows {
+  return {
+    table,
+    rows: rowsAt(rows, positions),
+    kinds: itemsAt(kinds, positions),
+    names: names && itemsAt(names, positions),
   };
-  for (let at = 0; at < paths.length; at++) {
-    const path = paths[at] as string;
-    const kind = kinds[at] as DeviceKind;
-    if (split === undefined || reader.schema.ofDevice(path).every(({ tags }) => tags === undefined))
-      add(path, kind, undefined, path);
-    else for (const part of split(path, kind)) add(path, part.kind, part.tags, part.name);
-    if ((at + 1) % DEVICES_PER_STEP === 0 || keys.length + used.length > DEVICES_PER_STEP) yield;
-  }
 }
 
-function tagSetFor(tagged: Tagged, keys: readonly string[], { isForTagGroups }: SetsOperation): TagSet {
-  const values = keys.map((key) => tagOf(tagged, key));
-  return tagSetOf(values.map((value) => (isForTagGroups === true ? markedValue(value) : (value ?? ""))));
+function itemsAt<T>(items: readonly T[], positions: Uint32Array): T[] {
+  const taken = new Array<T>(positions.length);
+  for (let at = 0; at < positions.length; at++) taken[at] = items[positions[at] as number] as T;
+  return taken;
+}
+
+/** Replaces each device whose series store different values for a tag that the query uses by its parts. */
+function* splitDevices(context: ReplicaContext, operation: SetsOperation, devices: MemberRows): Steps<MemberRows> {
+  const { table } = devices;
+  if (!table.hasMixedTags) return devices;
+  const used = [...new Set([...operation.keys, ...operation.tags, ...filteredTags(context.fragment.predicate)])];
+  if (used.length === 0) return devices;
+  const split = splitter(context, operation, used);
+  const rows: number[] = [];
+  const kinds: DeviceKind[] = [];
+  const names: string[] = [];
+  for (const [at, row] of devices.rows.entries()) {
+    const whole = { kind: devices.kinds[at] as DeviceKind, tags: table.tagsAt(row), name: table.paths[row] as string };
+    const parts = table.isMixed(row) ? split(whole.name, whole.kind) : [whole];
+    context.budget.reserve((parts.length - 1) * MEMBER_BYTES, ADVICE);
+    for (const { kind, tags, name } of parts.sort((a, b) => comparePaths(a.name, b.name))) {
+      rows.push(table.rowWithTags(row, tags));
+      kinds.push(kind);
+      names.push(name);
+    }
+    if ((at + 1) % DEVICES_PER_STEP === 0 || used.length > DEVICES_PER_STEP) yield;
+  }
+  return { table, rows: new Uint32Array(rows), kinds, names };
+}
+
+interface DevicePart {
+  readonly kind: DeviceKind;
+  readonly tags: StoredTags;
+  readonly name: string;
 }
 
 /** Returns a function that groups the selected series of a device by their values for the `used` tags. */
@@ -104,8 +180,9 @@ function splitter(
   { reader, fragment, budget }: ReplicaContext,
   operation: SetsOperation,
   used: readonly string[],
-): (device: string, kind: DeviceKind) => Pick<Member, "kind" | "tags" | "name">[] {
+): (device: string, kind: DeviceKind) => DevicePart[] {
   const filtered = neededMeasurements(fragment);
+  const { textOf } = tagSetSource(used, operation.isForTagGroups);
   const known = new Map<string, DeviceKind>();
   const companions = new Set(fragment.pathTags?.companions);
   const isNamed = (pattern: number): boolean => companions.has(splitLastNode(fragment.patterns[pattern] ?? "").name);
@@ -128,7 +205,7 @@ function splitter(
   return (device, kind) => {
     const tagsOf = (one: ResolvedSeries | undefined) => reader.schema.find(device, one?.measurement ?? "")?.tags;
     const subjects = kind.series.slice(0, kind.selected).filter((one) => !isCompanion(one));
-    const groups = Map.groupBy(subjects, (one) => tagSetFor({ device, tags: tagsOf(one) }, used, operation));
+    const groups = Map.groupBy(subjects, (one) => textOf({ device, tags: tagsOf(one) }));
     if (groups.size <= 1) return [{ kind, tags: tagsOf(subjects[0] ?? kind.series[0]), name: device }];
     return Array.from(groups, ([values, series]) => {
       return { kind: partOf(kind, series), tags: tagsOf(series[0]), name: `${device}\0${values}` };
@@ -136,66 +213,120 @@ function splitter(
   };
 }
 
-/** Sorts new members among the earlier ones, and divides all into sets. */
+/** Sorts devices that are in path order by their tag sets, by counting. */
 function* orderMembers(
-  { fragment, budget }: ReplicaContext,
+  context: ReplicaContext,
   operation: SetsOperation,
-  added: readonly Member[],
-  earlier: Members | undefined,
-): Work<Members> {
-  const found = earlier === undefined ? added : (yield* listMembers(earlier)).concat(added);
-  const setSign = operation.reversesSets ? -1 : 1;
-  const nameSign = fragment.descending ? -1 : 1;
-  const order = new Uint32Array(found.length);
-  for (let at = 0; at < order.length; at++) order[at] = at;
-  yield* sortOrder(order, (a, b) => {
-    const one = found[a] as Member;
-    const other = found[b] as Member;
-    return setSign * comparePaths(one.set, other.set) || nameSign * comparePaths(one.name, other.name);
-  });
-  const kindSet = new Set(earlier?.distinctKinds);
-  for (const { kind } of added) kindSet.add(kind);
-  const paths: string[] = [];
-  const kinds: DeviceKind[] = [];
-  const tags: StoredTags[] = [];
-  const names: string[] = [];
-  const sets: TagSet[] = [];
-  const starts: number[] = [];
-  const setOf = new Uint32Array(found.length);
-  const usedTags = operation.tags.concat(filteredTags(fragment.predicate));
-  const tagPositions = new TagPositions({ paths, tags }, found.length, usedTags, budget.maxBytes / MEMORY_PARTS);
-  let seriesCount = 0;
-  let sizeBytes = found.length * MEMBER_BYTES + kindsBytes(kindSet);
-  for (let at = 0; at < order.length; at++) {
-    const member = found[order[at] as number] as Member;
-    paths.push(member.path);
-    kinds.push(member.kind);
-    tags.push(member.tags);
-    names.push(member.name);
-    if (member.set !== sets.at(-1)) {
-      sets.push(member.set);
-      starts.push(at);
-      sizeBytes += SET_BYTES + member.set.length;
-    }
-    setOf[at] = sets.length - 1;
-    seriesCount += member.kind.selected;
-    if (earlier !== undefined && member.previous !== undefined)
-      tagPositions.copy(at, earlier.tagPositions, member.previous);
-    if ((at + 1) % DEVICES_PER_STEP === 0) yield;
-  }
-  starts.push(found.length);
-  const distinctKinds = Array.from(kindSet);
-  return { paths, kinds, tags, names, sets, setOf, starts, distinctKinds, seriesCount, tagPositions, sizeBytes };
+  devices: MemberRows,
+): Steps<{ readonly ordered: OrderedMembers; readonly table: DeviceRows }> {
+  const { fragment } = context;
+  const { keys, isForTagGroups, reversesSets } = operation;
+  const all = yield* splitDevices(context, operation, devices);
+  const { table } = all;
+  const column = yield* setColumn(context, all, tagSetSource(keys, isForTagGroups));
+  const sorted = yield* column.sortedCodes();
+  const counts = countCodes(column, all.rows);
+  const part = fragment.resumed?.part;
+  for (let code = 0; part !== undefined && code < counts.length; code++)
+    if (!isInPart(part, column.values[code] as string, reversesSets)) counts[code] = 0;
+  const { sets, setOfCode, starts, characters } = numberSets(
+    column,
+    reversesSets ? sorted.toReversed() : sorted,
+    counts,
+  );
+  yield;
+  const { positions, setOf } = sortBySet(rowsAt(column.codes, all.rows), setOfCode, starts, fragment.descending);
+  const { rows, kinds, names } = membersAt(all, positions);
+  yield;
+  const { paths, ids } = listOf({ table, rows, kinds });
+  const distinctKinds = distinctKindsOf(part === undefined ? all.kinds : kinds);
+  const sizeBytes = rows.length * MEMBER_BYTES + sets.length * SET_BYTES + characters + kindsBytes(distinctKinds);
+  const seriesCount = selectedIn(kinds);
+  return {
+    ordered: {
+      paths,
+      ids,
+      kinds,
+      rows,
+      names: names ?? paths,
+      sets,
+      setOf,
+      starts,
+      distinctKinds,
+      seriesCount,
+      sizeBytes,
+    },
+    table,
+  };
 }
 
-function* listMembers({ paths, kinds, tags, names, sets, setOf }: Members): Work<Member[]> {
-  const members: Member[] = [];
-  for (const [at, path] of paths.entries()) {
-    const set = sets[setOf[at] as number] as TagSet;
-    members.push({ path, kind: kinds[at] as DeviceKind, tags: tags[at], name: names[at] as string, set, previous: at });
-    if (at % DEVICES_PER_STEP === 0) yield;
+/** Fails with QUERY_TOO_LARGE if the sets that the column has lacked exceed the query's memory. */
+function* setColumn(context: ReplicaContext, { table, rows }: MemberRows, source: ColumnSource): Steps<RowColumn> {
+  const { budget } = context;
+  const column = columnOf(context, table, source);
+  // A dictionary takes up to three times the memory that its values take in a result.
+  const maxBytes = column.sizeBytes + 3 * budget.maxBytes;
+  yield* encodedColumn(context, table, rows, source, maxBytes, column);
+  if (column.sizeBytes > maxBytes) budget.reserve(budget.maxBytes + 1, ADVICE);
+  return column;
+}
+
+function countCodes({ codes, values }: RowColumn, rows: Uint32Array): Uint32Array {
+  const counts = new Uint32Array(values.length);
+  for (let at = 0; at < rows.length; at++) (counts[codes[rows[at] as number] as number] as number)++;
+  return counts;
+}
+
+/** A code without members has no set. */
+const NO_SET = -1;
+
+function numberSets(
+  { values }: RowColumn,
+  order: Uint32Array,
+  counts: Uint32Array,
+): Pick<Members, "sets" | "starts"> & { readonly setOfCode: Int32Array; readonly characters: number } {
+  const sets: TagSet[] = [];
+  const setOfCode = new Int32Array(counts.length).fill(NO_SET);
+  const starts = new Uint32Array(order.length + 1);
+  let characters = 0;
+  for (let at = 0; at < order.length; at++) {
+    const code = order[at] as number;
+    if (counts[code] === 0) continue;
+    const value = values[code] as TagSet;
+    const set = sets.push(value) - 1;
+    setOfCode[code] = set;
+    starts[set + 1] = (starts[set] as number) + (counts[code] as number);
+    characters += value.length;
   }
-  return members;
+  return { sets, setOfCode, starts: starts.slice(0, sets.length + 1), characters };
+}
+
+/** The members of a set keep their order, or get the reverse. */
+function sortBySet(
+  codes: Uint32Array,
+  setOfCode: Int32Array,
+  starts: Uint32Array,
+  isReversed: boolean,
+): { readonly positions: Uint32Array; readonly setOf: Uint32Array } {
+  const next = starts.slice();
+  const positions = new Uint32Array(starts.at(-1) as number);
+  const setOf = new Uint32Array(positions.length);
+  for (let step = 0; step < codes.length; step++) {
+    const at = isReversed ? codes.length - 1 - step : step;
+    const set = setOfCode[codes[at] as number] as number;
+    if (set === NO_SET) continue;
+    const member = (next[set] as number)++;
+    positions[member] = at;
+    setOf[member] = set;
+  }
+  return { positions, setOf };
+}
+
+function distinctKindsOf(kinds: readonly DeviceKind[]): readonly DeviceKind[] {
+  const distinct = new Set<DeviceKind>();
+  for (let at = 0; at < kinds.length; at++)
+    if (at === 0 || kinds[at] !== kinds[at - 1]) distinct.add(kinds[at] as DeviceKind);
+  return Array.from(distinct);
 }
 
 /** The series that determine the columns: the first with each measurement, type and patterns. */
@@ -211,8 +342,8 @@ export function namedSeries({ distinctKinds }: Members, { isForTagGroups }: Sets
 }
 
 /** Returns undefined for a tag that is missing or empty. */
-export function tagOfMember({ tagPositions }: Members, member: number, key: string): string | undefined {
-  return tagPositions.value(member, key);
+export function tagOfMember({ table, rows }: Members, member: number, key: string): string | undefined {
+  return table.value(rows[member] as number, key);
 }
 
 /** The keys of the tags that a predicate reads. */

@@ -1,4 +1,4 @@
-/* Caches what is derived from the schema, such as indexes and summaries, and extends it as the schema grows. */
+/* Caches what is derived from the schema, such as summaries, and extends it as the schema grows. */
 
 import { isPrefixPath, PathPattern } from "@ringtide/common";
 import type { SchemaView } from "@ringtide/engine";
@@ -8,7 +8,7 @@ const DEVICES_PER_STEP = 16;
 
 export type DeviceSource = Pick<SchemaView, "hasStoredTags" | "ofDevice">;
 
-/** Something that is derived from the series of many devices, such as an index. */
+/** Something that is derived from the series of many devices, such as a summary. */
 export interface Derived {
   /** The estimated memory. */
   readonly bytes: number;
@@ -24,10 +24,10 @@ interface Entry<T> {
   readonly pending: Iterator<string>[];
 }
 
-export function derivedKey({ reader, fragment: { visible } }: ReplicaContext, path: string, name: string): string {
-  // All users who may read the whole path share one entry.
-  const view = visible === undefined || visible.some((top) => isPrefixPath(top, path)) ? "" : JSON.stringify(visible);
-  return `${reader.group} ${view} ${path.length} ${path} ${name}`;
+/** Names what the fragment may see of these paths. All users who may read them entirely share their entries of a cache. */
+export function viewOf({ fragment: { visible } }: ReplicaContext, paths: readonly string[]): string {
+  const seesAll = visible === undefined || paths.every((path) => visible.some((top) => isPrefixPath(top, path)));
+  return seesAll ? "" : JSON.stringify(visible);
 }
 
 /**
@@ -43,7 +43,7 @@ export async function derivedFrom<T extends Derived>(
 ): Promise<T> {
   const { budget, pacer, derived: cache } = context;
   const { schema } = context.reader;
-  const key = derivedKey(context, path, name);
+  const key = `${context.reader.group} ${viewOf(context, [path])} ${path.length} ${path} ${name}`;
   const { version } = schema;
   let entry = cache.get(key) as Entry<T> | undefined;
   if (entry?.version === version && entry.pending.length === 0) return entry.derived;
@@ -68,10 +68,4 @@ export async function derivedFrom<T extends Derived>(
     else cache.put(key, entry, derived.bytes);
   }
   return derived;
-}
-
-/** Returns the cached result of `derivedFrom`, if it is complete and current. */
-export function cachedDerived<T extends Derived>(context: ReplicaContext, path: string, name: string): T | undefined {
-  const entry = context.derived.get(derivedKey(context, path, name)) as Entry<T> | undefined;
-  return entry?.version === context.reader.schema.version && entry.pending.length === 0 ? entry.derived : undefined;
 }

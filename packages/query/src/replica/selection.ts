@@ -1,20 +1,18 @@
 /* Selects what a fragment reads: devices with their kinds. It caches them with what queries derive from them. */
 
-import type { Series } from "@ringtide/engine";
 import type { LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { DeviceSeries, ResolvedSeries } from "../model.ts";
-import { isInPart } from "../resumed.ts";
 import { comparePaths, filtersEachDevice } from "../series.ts";
-import type { TagSet } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
-import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
-import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
+import { runSteps, type Steps } from "../work.ts";
+import { type DeviceKind, kindBytes, RowKinds, type SelectedRows } from "./device-kinds.ts";
+import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
+import { type RowsView, sharedRows } from "./device-rows.ts";
+import { DEVICE_BYTES, DeviceWalk, maxListed } from "./device-walk.ts";
+import { joined, rowsAt } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { checkSeriesCount, neededMeasurements } from "./resolve.ts";
-import type { TagPositions } from "./series-tags.ts";
-import type { ChosenDevices } from "./tag-choice.ts";
-import { chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
+import { neededMeasurements } from "./resolve.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
@@ -35,23 +33,26 @@ export interface FoundDevices {
   readonly hasMore: boolean;
 }
 
-/** The memory of a listed device: its list entries, and the arrays that scans keep by position. */
-const DEVICE_BYTES = 64;
-/** A list may take an eighth of the query's memory: 131,072 devices by default. */
-export const MEMORY_PARTS = 8;
-export const DEVICES_PER_STEP = 64;
-/** The most devices that are added to a cached selection. They are sorted without a pause. */
-const MAX_NEW_DEVICES = 4096;
+/** The state of the shared table from which something was selected. A change of other devices leaves it the same. */
+export interface TableState {
+  readonly tableId: number;
+  readonly revision: number;
+}
+
+export function stateOf(view: RowsView | undefined): TableState | undefined {
+  return view && { tableId: view.table.id, revision: view.revision };
+}
+
+export function isSameState(state: TableState | undefined, view: RowsView | undefined): boolean {
+  return state !== undefined && state.tableId === view?.table.id && state.revision === view.revision;
+}
 
 /** An entry of the cache. What a query derives from its devices is kept with them. */
 interface Selection {
   readonly key: string;
   readonly found: FoundDevices;
-  readonly kindsByKey: ReadonlyMap<string, DeviceKind>;
-  readonly members?: Members | undefined;
-  /** The devices that were added since `members` was derived. */
-  readonly added?: DeviceList;
-  readonly last?: LastSeries;
+  readonly state: TableState | undefined;
+  readonly last?: LastSeries | undefined;
 }
 
 /** Has everything that a `Selection` depends on, except for the schema. */
@@ -81,20 +82,28 @@ export function cachedSelection({ fragment, selections: cache }: ReplicaContext,
   return fragment.resumed === undefined ? (cache.get(key) as Selection | undefined) : undefined;
 }
 
-export function cacheSelection({ fragment, reader, selections: cache }: ReplicaContext, selection: Selection): void {
-  const { key, found, members, last } = selection;
-  const { version, hasAliases, hasStoredTags } = reader.schema;
-  if (fragment.resumed !== undefined) return;
+/** False if a later query may not use what was selected, with these kinds, from this version of the schema. */
+export function isReusable(
+  { fragment, reader }: ReplicaContext,
+  version: symbol,
+  kinds: readonly DeviceKind[],
+): boolean {
+  const { schema } = reader;
+  if (fragment.resumed !== undefined) return false;
   // A series that was added during the walk may have been selected without a test of its stored tags.
-  if (hasStoredTags && found.version !== version) return;
+  if (schema.hasStoredTags && version !== schema.version) return false;
   // An alias is bound to its series during the walk, and for one query.
-  if (hasAliases && found.kinds.some(({ series }) => series.some((one) => one.storedPath !== undefined))) return;
-  let bytes = kindsBytes(found.kinds);
-  for (const kindKey of selection.kindsByKey.keys()) bytes += DEVICE_BYTES + kindKey.length;
-  // The engine keeps ids for a list: two numbers per device and one per series.
-  for (const { stored } of found.first.kinds) bytes += 28 + 4 * stored.length;
-  if (members !== undefined) bytes += members.sizeBytes + members.tagPositions.sizeBytes;
-  cache.put(key, selection, bytes + (last === undefined ? 0 : cachedLastBytes(last)));
+  return !schema.hasAliases || kinds.every(({ series }) => series.every((one) => one.storedPath === undefined));
+}
+
+/** A device of a cached list: its path, id and kind. */
+const CACHED_DEVICE_BYTES = 28;
+
+export function cacheSelection(context: ReplicaContext, selection: Selection): void {
+  const { key, found, last } = selection;
+  if (!isReusable(context, found.version, found.kinds)) return;
+  const bytes = kindsBytes(found.kinds) + found.first.paths.length * CACHED_DEVICE_BYTES;
+  context.selections.put(key, selection, bytes + (last === undefined ? 0 : cachedLastBytes(last)));
 }
 
 export function kindsBytes(kinds: Iterable<DeviceKind>): number {
@@ -107,97 +116,100 @@ export function kindsBytes(kinds: Iterable<DeviceKind>): number {
  * Finds the kinds of all devices that the fragment's patterns and tags select. With ALIGN BY DEVICE, devices are in path
  * order. Otherwise they are in the order of their series, which decides the order of rows or columns.
  */
-export async function findDevices(context: ReplicaContext): Promise<FoundDevices> {
+export function findDevices(context: ReplicaContext): FoundDevices | Promise<FoundDevices> {
+  return runSteps(selectDevices(context), context.pacer);
+}
+
+function* selectDevices(context: ReplicaContext): Steps<FoundDevices> {
   const key = selectionKey(context);
-  let selection = cachedSelection(context, key);
-  if (selection?.found.version !== context.reader.schema.version) {
-    selection = await selectDevices(context, key, selection);
-    cacheSelection(context, { key, found: selection.found, kindsByKey: selection.kindsByKey });
+  const cached = cachedSelection(context, key);
+  const { version } = context.reader.schema;
+  let found = cached?.found;
+  if (found?.version !== version) {
+    const paths = devicePathsOf(context);
+    const shared = yield* sharedRows(context, paths);
+    const isSame = found !== undefined && isSameState(cached?.state, shared);
+    found = found && isSame ? { ...found, version } : yield* walkDevices(context, paths, shared, version);
+    const last = isSame && cached?.last !== undefined ? { ...cached.last, version } : undefined;
+    cacheSelection(context, { key, found, state: stateOf(shared), last });
   }
-  const { found } = selection;
   context.budget.reserve(kindsBytes(found.kinds) + found.first.paths.length * DEVICE_BYTES);
   return found;
 }
 
-/** Updates an outdated selection if possible, and otherwise walks the schema. The caller charges the result. */
-export async function selectDevices(
+/** The caller charges the result. */
+function* walkDevices(
   context: ReplicaContext,
-  key: string,
-  outdated: Selection | undefined,
-): Promise<Selection> {
-  const updated = outdated && (await withNewDevices(context, outdated));
-  if (updated !== undefined) return updated;
-  const { version } = context.reader.schema;
-  const walk = new DeviceWalk(context, { maxKinds: context.fragment.maxSeries });
-  const first = await walk.next();
-  const hasMore = !walk.isDone;
-  let seriesCount = selectedIn(first);
-  while (!walk.isDone) seriesCount += selectedIn(await walk.next());
-  const kinds = Array.from(walk.kinds.byKey.values());
+  paths: DevicePaths,
+  shared: RowsView | undefined,
+  version: symbol,
+): Steps<FoundDevices> {
+  const rowKinds = new RowKinds(context, paths, context.fragment.maxSeries);
+  const lists = new ListReader(new DeviceWalk(context, paths, shared), rowKinds, maxListed(context));
+  const first = yield* lists.next();
+  const hasMore = !lists.isDone;
+  let seriesCount = selectedIn(first.kinds);
+  while (!lists.isDone) seriesCount += selectedIn((yield* lists.next()).kinds);
+  const kinds = Array.from(rowKinds.kinds.byKey.values());
   context.budget.release(kindsBytes(kinds));
-  return { key, found: { version, kinds, seriesCount, first, hasMore }, kindsByKey: walk.kinds.byKey };
+  return { version, kinds, seriesCount, first, hasMore };
 }
 
-function selectedIn({ kinds }: DeviceList): number {
-  return kinds.reduce((count, { selected }) => count + selected, 0);
+export function selectedIn(kinds: readonly DeviceKind[]): number {
+  let count = 0;
+  for (let at = 0; at < kinds.length; at++) count += (kinds[at] as DeviceKind).selected;
+  return count;
 }
 
-/**
- * Visits only the devices that have new series, and returns what a full walk would. Returns undefined if series were
- * altered or removed, or if the kinds or their first devices change, because those determine the columns.
- */
-async function withNewDevices(context: ReplicaContext, outdated: Selection): Promise<Selection | undefined> {
-  const { key, found, kindsByKey, members } = outdated;
-  const { reader, fragment, budget, pacer } = context;
-  const { version } = reader.schema;
-  const grown = reader.schema.grownSince(found.version);
-  // For a few devices, the index is cheaper than a test of many new ones.
-  if (grown === undefined || grown.length > Math.min(found.first.paths.length + DEVICES_PER_STEP, MAX_NEW_DEVICES))
-    return undefined;
-  const compare = deviceOrderOf(fragment);
-  const walk = new DeviceWalk(context, { among: Array.from(new Set(grown)).sort(compare), kindsByKey });
-  const changed = await walk.next();
-  budget.release(kindsBytes(walk.kinds.byKey.values().drop(kindsByKey.size)));
-  if (changed.paths.length === 0) return { key, found: { ...found, version }, kindsByKey, members };
-  const { paths, kinds } = found.first;
-  if (walk.kinds.byKey.size > kindsByKey.size || paths.length + changed.paths.length > maxListed(context))
-    return undefined;
-  const first = new ListBuilder();
-  const added = new ListBuilder();
-  let next = 0;
-  for (const [at, device] of changed.paths.entries()) {
-    const kind = changed.kinds[at] as DeviceKind;
-    for (; next < paths.length && compare(paths[next] as string, device) < 0; next++) {
-      first.add(paths[next] as string, kinds[next] as DeviceKind);
-      if (next % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+/** Divides the selected devices into lists. */
+class ListReader {
+  isDone = false;
+  readonly #walk: DeviceWalk;
+  readonly #kinds: RowKinds;
+  readonly #maxDevices: number;
+  /** The devices that did not fit in the last list. */
+  #rest: DeviceList | undefined;
+
+  constructor(walk: DeviceWalk, kinds: RowKinds, maxDevices: number) {
+    this.#walk = walk;
+    this.#kinds = kinds;
+    this.#maxDevices = maxDevices;
+  }
+
+  /** Unless `isDone` is then set, at least one more device follows. */
+  *next(): Steps<DeviceList> {
+    const parts = this.#rest === undefined ? [] : [this.#rest];
+    for (let count = this.#rest?.paths.length ?? 0; count <= this.#maxDevices && !this.isDone; ) {
+      const chosen = yield* this.#walk.next();
+      const list = chosen && listOf(yield* this.#kinds.of(chosen));
+      this.isDone = list === undefined;
+      if (list === undefined || list.paths.length === 0) continue;
+      parts.push(list);
+      count += list.paths.length;
     }
-    if (paths[next] === device && kinds[next] === kind) continue;
-    if (paths[next] === device || compare(device, kind.series[0]?.device ?? "") < 0) return undefined;
-    first.add(device, kind);
-    added.add(device, kind);
-  }
-  for (; next < paths.length; next++) first.add(paths[next] as string, kinds[next] as DeviceKind);
-  return { key, found: { ...found, version, first, seriesCount: selectedIn(first) }, kindsByKey, members, added };
-}
-
-class ListBuilder implements DeviceList {
-  readonly paths: string[] = [];
-  readonly kinds: DeviceKind[] = [];
-
-  add(path: string, kind: DeviceKind): void {
-    this.paths.push(path);
-    this.kinds.push(kind);
+    const all = parts.length === 1 ? (parts[0] as DeviceList) : joinLists(parts);
+    this.#rest = this.isDone ? undefined : partOfList(all, this.#maxDevices, all.paths.length);
+    return partOfList(all, 0, this.#maxDevices);
   }
 }
 
-function maxListed({ budget }: ReplicaContext): number {
-  return Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
+export function listOf({ table, rows, kinds }: SelectedRows): DeviceList {
+  const paths = new Array<string>(rows.length);
+  for (let at = 0; at < rows.length; at++) paths[at] = table.paths[rows[at] as number] as string;
+  return { paths, ids: rowsAt(table.ids, rows), kinds };
 }
 
-/** Returns devices [from, to) of a list. A complete list keeps its identity, so that the engine recognizes it. */
+function joinLists(lists: readonly DeviceList[]): DeviceList {
+  const paths = ([] as string[]).concat(...lists.map((list) => list.paths));
+  const kinds = ([] as DeviceKind[]).concat(...lists.map((list) => list.kinds));
+  return { paths, ids: joined(lists.map(({ ids }) => ids as Uint32Array)), kinds };
+}
+
+/** Returns devices [from, to) of a list. A complete list keeps its identity. */
 export function partOfList(list: DeviceList, from: number, to: number): DeviceList {
-  const { paths, kinds } = list;
-  return from === 0 && to >= paths.length ? list : { paths: paths.slice(from, to), kinds: kinds.slice(from, to) };
+  const { paths, ids, kinds } = list;
+  if (from === 0 && to >= paths.length) return list;
+  return { paths: paths.slice(from, to), ids: ids?.slice(from, to), kinds: kinds.slice(from, to) };
 }
 
 /** The selected series of each kind's first device, in path order. They determine the columns of the result. */
@@ -215,88 +227,17 @@ export async function* deviceLists(context: ReplicaContext, found: FoundDevices)
 
 /** Yields the devices after the first list. */
 export async function* laterLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
-  const walk = new DeviceWalk(context, { after: found.first.paths.at(-1) });
-  while (!walk.isDone) {
-    const list = await walk.next();
+  const { budget, pacer } = context;
+  const paths = devicePathsOf(context);
+  const shared = await runSteps(sharedRows(context, paths), pacer);
+  const rowKinds = new RowKinds(context, paths);
+  const walk = new DeviceWalk(context, paths, shared, found.first.paths.at(-1));
+  const lists = new ListReader(walk, rowKinds, maxListed(context));
+  while (!lists.isDone) {
+    const list = await runSteps(lists.next(), pacer);
     if (list.paths.length > 0) yield list;
   }
-  context.budget.release(kindsBytes(walk.kinds.byKey.values()));
-}
-
-interface WalkOptions {
-  /** Skips the devices up to this one. */
-  readonly after?: string | undefined;
-  /** Visits only these devices, which must be in order. */
-  readonly among?: readonly string[];
-  readonly kindsByKey?: ReadonlyMap<string, DeviceKind>;
-  /** The walk fails with QUERY_TOO_LARGE as soon as it finds more. */
-  readonly maxKinds?: number | undefined;
-}
-
-/** Visits the selected devices in order, and assigns their kinds. */
-class DeviceWalk {
-  readonly kinds: DeviceKinds;
-  isDone = false;
-  readonly #context: ReplicaContext;
-  readonly #paths: DevicePaths;
-  readonly #maxKinds: number | undefined;
-  readonly #chunks: AsyncIterator<ChosenDevices> | undefined;
-  #devices: Iterator<string>;
-  #partly: ChosenDevices["partly"];
-  #after: string | undefined;
-  #list = new ListBuilder();
-
-  constructor(context: ReplicaContext, { after, among, kindsByKey, maxKinds }: WalkOptions) {
-    this.kinds = new DeviceKinds(context, kindsByKey);
-    this.#context = context;
-    this.#paths = new DevicePaths(context.fragment.patterns);
-    this.#after = after;
-    this.#maxKinds = maxKinds;
-    const all = among === undefined ? chosenAtOnce(context, this.#paths) : undefined;
-    this.#devices = (all ?? [])[Symbol.iterator]();
-    if (among !== undefined) this.#chunks = chosenAmong(context, among);
-    else if (all === undefined) this.#chunks = chosenDevices(context, this.#paths);
-  }
-
-  /** Returns the next list. Unless `isDone` is then set, at least one more device follows. */
-  async next(): Promise<DeviceList> {
-    const { pacer } = this.#context;
-    const maxDevices = maxListed(this.#context);
-    const list = this.#list;
-    for (let steps = 1; this.#list === list && !this.isDone; steps++) {
-      const step = this.#devices.next();
-      if (step.done === true) {
-        this.#beginChunk(this.#chunks && (await this.#chunks.next()));
-        continue;
-      }
-      const kind = this.#kindOf(step.value);
-      if (kind !== undefined) {
-        checkSeriesCount(this.kinds.byKey.size, this.#maxKinds);
-        if (list.paths.length === maxDevices) this.#list = new ListBuilder();
-        this.#list.add(step.value, kind);
-      }
-      if ((steps % DEVICES_PER_STEP === 0 || (kind?.selected ?? 0) > DEVICES_PER_STEP) && pacer.isDue)
-        await pacer.pace();
-    }
-    return list;
-  }
-
-  #beginChunk(chunk: IteratorResult<ChosenDevices> | undefined): void {
-    if (chunk === undefined || chunk.done === true) {
-      this.isDone = true;
-      return;
-    }
-    this.#devices = chunk.value.devices[Symbol.iterator]();
-    this.#partly = chunk.value.partly;
-  }
-
-  #kindOf(device: string): DeviceKind | undefined {
-    const { fragment } = this.#context;
-    if (this.#after !== undefined && deviceOrderOf(fragment)(device, this.#after) <= 0) return undefined;
-    this.#after = undefined;
-    if (fragment.byDevice && !isInPart(fragment.resumed?.part, device)) return undefined;
-    return this.kinds.of(device, this.#paths.patternsOf(device), this.#partly?.get(device));
-  }
+  budget.release(kindsBytes(rowKinds.kinds.byKey.values()));
 }
 
 /** A replica's series for SELECT LAST, cached for the next query with the same patterns and privileges. */
@@ -324,28 +265,4 @@ const LAST_DEVICE_BYTES = 192;
 function cachedLastBytes({ devices, count, peakBytes, shown }: LastSeries): number {
   const namesBytes = shown === undefined ? 0 : batchBytes(shown.names.batch);
   return peakBytes + count * SERIES_BYTES + devices.length * LAST_DEVICE_BYTES + namesBytes;
-}
-
-export type StoredTags = Series["tags"];
-
-/**
- * The members of a group's tag sets, in the order of the result. A member is a device. If the series of a device store
- * different values for a tag that the query uses, it is several members, each with some of the series.
- */
-export interface Members extends DeviceList {
-  /** The stored tags of each member. */
-  readonly tags: readonly StoredTags[];
-  /** Orders the members of a set: the path, followed by the tag values if the device is several members. */
-  readonly names: readonly string[];
-  readonly sets: readonly TagSet[];
-  /** Each member's position in `sets`. */
-  readonly setOf: Uint32Array;
-  /** The first member of each set, followed by the number of members. */
-  readonly starts: readonly number[];
-  readonly distinctKinds: readonly DeviceKind[];
-  readonly seriesCount: number;
-  /** For the tags that the query selects or filters by. */
-  readonly tagPositions: TagPositions;
-  /** The memory that a query is charged. */
-  readonly sizeBytes: number;
 }

@@ -1,7 +1,6 @@
 import { endOfNode, nameOfNode, nodesOf, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
-import type { DeviceTags } from "@ringtide/tsfile";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { DOT, QUOTE } from "./device-paths.ts";
 
@@ -81,69 +80,4 @@ export function differentlyTagged(series: readonly Series[]): readonly Series[] 
 /** Like `differentlyTagged` for a device that exists. Over a fleet, looking up the series would take most of the time. */
 export function taggedIn(schema: Pick<SchemaView, "hasStoredTags" | "ofDevice">, device: string): readonly Tagged[] {
   return schema.hasStoredTags ? differentlyTagged(schema.ofDevice(device)) : [{ device }];
-}
-
-/** A position has the start of a value in its high 16 bits, and the length in the low ones. These three have no length. */
-const UNRESOLVED = 0;
-const NO_VALUE = 1 << 16;
-const NOT_IN_PATH = 2 << 16;
-const LENGTH_MASK = 0xffff;
-const ASCII = /^[ -~]*$/;
-
-interface TaggedList {
-  readonly paths: readonly string[];
-  readonly tags: readonly Series["tags"][];
-}
-
-/**
- * Remembers where the values of some tags are in the paths of a list of devices, so that each is searched for only once.
- * A position takes 4 bytes, where a string would take 32 or more. An empty value counts as missing.
- */
-export class TagPositions implements DeviceTags {
-  static #lastId = 0;
-  readonly id = ++TagPositions.#lastId;
-  readonly count: number;
-  readonly sizeBytes: number = 0;
-  readonly #devices: TaggedList;
-  readonly #byKey = new Map<string, Uint32Array>();
-
-  /** The keys that do not fit in `maxBytes` are searched for each time. */
-  constructor(devices: TaggedList, count: number, keys: readonly string[], maxBytes: number) {
-    this.#devices = devices;
-    this.count = count;
-    for (const key of keys) {
-      if (this.#byKey.has(key) || this.sizeBytes + 4 * count > maxBytes) continue;
-      this.#byKey.set(key, new Uint32Array(count));
-      this.sizeBytes += 4 * count;
-    }
-  }
-
-  /** Takes over what another list knows of the same device. */
-  copy(device: number, source: TagPositions, sourceDevice: number): void {
-    for (const [key, positions] of this.#byKey)
-      positions[device] = source.#byKey.get(key)?.[sourceDevice] ?? UNRESOLVED;
-  }
-
-  value(device: number, key: string): string | undefined {
-    const positions = this.#byKey.get(key);
-    const position = positions === undefined ? NOT_IN_PATH : positions[device] || this.#resolve(positions, device, key);
-    if (position === NOT_IN_PATH) return this.#search(device, key);
-    const start = position >>> 16;
-    return this.#devices.paths[device]?.slice(start, start + (position & LENGTH_MASK)) || undefined;
-  }
-
-  #resolve(positions: Uint32Array, device: number, key: string): number {
-    const path = this.#devices.paths[device] as string;
-    const value = this.#search(device, key);
-    // Any occurrence of the text will do.
-    const start = value !== undefined && path.length <= LENGTH_MASK && ASCII.test(value) ? path.indexOf(value) : -1;
-    if (value === undefined) positions[device] = NO_VALUE;
-    else positions[device] = start < 0 ? NOT_IN_PATH : (start << 16) | value.length;
-    return positions[device];
-  }
-
-  #search(device: number, key: string): string | undefined {
-    const { paths, tags } = this.#devices;
-    return tagOf({ device: paths[device] as string, tags: tags[device] }, key) || undefined;
-  }
 }

@@ -21,12 +21,13 @@ import { type ColumnEntry, keyOfParts, keyOfText, packed, ROW_CHARACTERS, type S
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, QUOTE } from "./device-paths.ts";
+import { chosenDevices } from "./device-walk.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type Derived, type DeviceSource, derivedFrom } from "./schema-cache.ts";
 import { activeSeriesByDevice } from "./search.ts";
 import { deviceLists, findDevices } from "./selection.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
-import { chosenDevices, indexedValues } from "./tag-index.ts";
+import { indexedValues } from "./tag-index.ts";
 
 const DEVICES_PER_STEP = 64;
 const ADVICE = "name a measurement, add a condition on tags, or use LIMIT";

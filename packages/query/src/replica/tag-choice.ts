@@ -18,7 +18,7 @@ const MAX_OUTCOME_LENGTH = 256;
 export interface ChosenDevices {
   readonly devices: Iterable<string>;
   /** The ids of the chosen series, for the devices in which only some are chosen. */
-  readonly partly?: ReadonlyMap<string, ReadonlySet<number>>;
+  readonly partly?: ReadonlyMap<string, ReadonlySet<number>> | undefined;
 }
 
 /**

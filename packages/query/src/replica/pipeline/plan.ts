@@ -131,8 +131,15 @@ function alignedList(fragment: Fragment, series: readonly ResolvedSeries[], sele
   return { paths: [all[0].device], kinds: [kindOf(all, selected.length)] };
 }
 
-function partitionByDevice({ paths, kinds }: DeviceList, encoder: Encoder): PartitionedList {
-  return { paths, kinds, partitionOf: rowNumbers(0, paths.length), starts: rowNumbers(0, paths.length + 1), encoder };
+function partitionByDevice({ paths, ids, kinds }: DeviceList, encoder: Encoder): PartitionedList {
+  return {
+    paths,
+    ids,
+    kinds,
+    partitionOf: rowNumbers(0, paths.length),
+    starts: rowNumbers(0, paths.length + 1),
+    encoder,
+  };
 }
 
 /** Returns a function that calls `plan` once for all kinds with the same series. */
@@ -275,13 +282,13 @@ function streamedDevicesPlan(
 function pivotedPlan(
   { fragment }: ReplicaContext,
   plan: Omit<ReplicaPlan, "list">,
-  { paths, kinds }: DeviceList,
+  { paths, ids, kinds }: DeviceList,
   aggregates: readonly AggregateColumn[],
   pivot: Omit<Pivot, "layout">,
 ): ReplicaPlan {
   const layout = aggregates.map(({ type }) => type);
   const encoder = new RowsEncoder(fragment, () => ({ layout, aggregates }));
-  const list = { paths, kinds, partitionOf: new Uint32Array(paths.length), starts: [0, paths.length], encoder };
+  const list = { paths, ids, kinds, partitionOf: new Uint32Array(paths.length), starts: [0, paths.length], encoder };
   const aggregation = plan.aggregation && { ...plan.aggregation, pivot: { ...pivot, layout } };
   return { ...plan, aggregation, list: layout.length === 0 ? undefined : list };
 }
@@ -386,6 +393,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
 
   const list: PartitionedList = {
     paths: members.paths,
+    ids: members.ids,
     kinds: members.kinds,
     partitionOf: members.setOf,
     starts: members.starts,

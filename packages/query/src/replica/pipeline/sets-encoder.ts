@@ -15,9 +15,9 @@ import {
 import type { PartitionTags } from "../../messages.ts";
 import type { SetsMessage, SetsOperation } from "../../model.ts";
 import { UnencodedSets } from "../../wire/sets.ts";
-import { tagOfMember } from "../members.ts";
+import { rowsAt } from "../growing-order.ts";
+import { type Members, tagOfMember } from "../members.ts";
 import type { ReplicaContext } from "../resolve.ts";
-import { type Members, selectionKey } from "../selection.ts";
 import type { Encoder, Layout, ResultBatch } from "./model.ts";
 import { maxMessageBytes } from "./pass.ts";
 
@@ -60,7 +60,6 @@ export class SetsEncoder implements Encoder {
   readonly #context: ReplicaContext;
   /** Undefined for aggregates, whose rows have no devices. */
   readonly #numbers: DeviceNumbers | undefined;
-  #selectionKey: string | undefined;
   /** The first set that no message has named. */
   #next = 0;
 
@@ -192,9 +191,8 @@ export class SetsEncoder implements Encoder {
   }
 
   #taggedRows(devices: Uint32Array): TaggedRows {
-    this.#selectionKey ??= selectionKey(this.#context);
-    const { derived } = this.#context;
-    return { tags: this.#members.tagPositions, deviceOfRow: devices, cache: derived, cacheKey: this.#selectionKey };
+    const { table, rows, tableKey } = this.#members;
+    return { tags: table, deviceOfRow: rowsAt(rows, devices), cache: this.#context.derived, cacheKey: tableKey };
   }
 }
 
@@ -271,7 +269,7 @@ class DeviceNumbers {
     const { length } = this.#members.names[device] as string;
     const keys = this.#keys;
     let storedBytes = 0;
-    if (this.#members.tags[device] !== undefined)
+    if (this.#members.table.tagsAt(this.#members.rows[device] as number) !== undefined)
       for (const key of keys) storedBytes += tagOfMember(this.#members, device, key)?.length ?? 0;
     // The tags in a path are together shorter than the path, and most are short.
     const pathBytes = keys.length === 0 ? 0 : length;
