@@ -104,8 +104,9 @@ export interface EngineReader {
    */
   hold(): () => void;
   /**
-   * Returns the rows in which a requested series has a value, merged and without deleted points. Each device's rows come
-   * in time order, but devices interleave, and statistics may come at any point, even for times within a run.
+   * Returns the rows in which a requested series has a value, merged and without deleted points. Unless the request
+   * `isUnordered`, each device's rows come in time order. Devices interleave, and statistics may come at any point, even for
+   * times within a run.
    *
    * A batch is valid until the next one is requested. In a scan of one device, batches stay valid, and each is one run.
    */

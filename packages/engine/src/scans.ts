@@ -57,6 +57,8 @@ export interface StatisticsUse {
 }
 
 export interface ScanRequest extends DevicesRequest {
+  /** The rows of a device may then come in any order, but they ascend within a run. Not with `descending` or `maxRows`. */
+  readonly isUnordered?: boolean | undefined;
   /** Each device's rows then descend, within runs too. Not with `statistics`. */
   readonly descending?: boolean | undefined;
   /** A hint that only this many first rows of each device are needed. More may come. */
@@ -69,6 +71,10 @@ export interface ScanRequest extends DevicesRequest {
    * or overwritten since.
    */
   readonly needsBlock?: ((device: number, statisticsOf: StatisticsOf) => boolean) | undefined;
+  /** Like `needsBlock`, for the rows of many devices with the series of this one. `first` and `last` are offsets from `base`. */
+  readonly needsPack?:
+    | ((device: number, statisticsOf: StatisticsOf, base: bigint, first: number, last: number) => boolean)
+    | undefined;
   /** Set for aggregates without a filter. Series may then arrive separately, and a block counts once per series. */
   readonly statistics?: StatisticsUse | undefined;
   /** For several scans of one device: all that pass the same object see the points that the first one saw. */
@@ -77,7 +83,7 @@ export interface ScanRequest extends DevicesRequest {
   readonly skipsDamaged?: boolean | undefined;
 }
 
-/** Rows of devices that have the same `seriesOf` array. It may be an encoded block, so do not spread it. */
+/** Rows of devices that have the same `seriesOf` array. It may decode its columns on demand, so do not spread it. */
 export interface ScanBatch extends ColumnBatch {
   readonly kind: "rows";
   readonly times: TimeVector;
@@ -112,9 +118,11 @@ export interface LastVisitor {
   point(device: number, series: number, time: bigint, value: Value): void;
   /**
    * If set, a device may arrive here instead: as one row within the range, which has the last point of all its series.
-   * The batch may be part of a cache.
+   * The batch is valid during the call.
    */
   readonly rows?: ((batch: ScanBatch) => void) | undefined;
+  /** If set, such a row may lack series. Their earlier points are then left out. */
+  readonly takesPartialRows?: boolean | undefined;
   /** Called before a device is read by itself. If it returns true, the device is left out. */
   skips?(device: number): boolean;
 }
@@ -143,7 +151,13 @@ export interface ScanPart {
 
 /** What a worker thread needs to read some devices, apart from the open files. `TaskReader` reads it. */
 export interface TaskData {
-  readonly files: readonly { readonly index: number; readonly name: string; readonly path: string }[];
+  readonly files: readonly {
+    readonly index: number;
+    readonly name: string;
+    readonly path: string;
+    readonly minTime: bigint;
+    readonly maxTime: bigint;
+  }[];
   /** The devices, with their deletions and the places of their rows. No one else uses the buffer, so it can be transferred. */
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly deviceCount: number;

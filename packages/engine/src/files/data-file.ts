@@ -1,4 +1,12 @@
-import { asRingtideError, assert, type Disk, hasCode, RingtideError, type SharedFile } from "@ringtide/common";
+import {
+  asRingtideError,
+  assert,
+  type Disk,
+  hasCode,
+  type Pacer,
+  RingtideError,
+  type SharedFile,
+} from "@ringtide/common";
 import {
   type BlockPart,
   type BlockRequest,
@@ -21,6 +29,7 @@ import type { Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
 import { DirectoryCache } from "./directory-cache.ts";
+import { type EntryPlace, entryPlaces } from "./entry-places.ts";
 import {
   type BlockHolder,
   type FileBlocks,
@@ -50,6 +59,9 @@ const CACHED_COLUMN_BYTES = 800;
 const CACHED_RANGE_BYTES = 300;
 /** Approximate memory of an entry of cached statistics, without its key and its statistics. */
 const CACHED_STATISTICS_BYTES = 200;
+const ENTRY_PLACE_BYTES = 80;
+/** From this share of the devices on, looking at all packs costs less than finding those of each device. */
+const LISTED_SHARE = 1 / 4;
 
 /**
  * Reads one data file of the manifest. A read that hits corruption fails, but other parts stay readable because each
@@ -76,6 +88,10 @@ export class DataFile implements SourcePlace {
   readonly #ranges: CachePart<Uint8Array>;
   /** Cached with the indexes, so that the columns from which they are computed do not evict them. */
   readonly #statistics: CachePart<readonly ColumnStatistics[], string>;
+  /** Has one entry, with the places of all index entries. */
+  readonly #places: CachePart<readonly EntryPlace[]>;
+  /** What scans have found out about devices whose rows overlap older ones. */
+  readonly overlaps: CachePart<Uint32Array, string>;
   #isDamaged = false;
   /** Set when nothing of the file may be read. The error says why. */
   #refusal: RingtideError | undefined;
@@ -94,6 +110,8 @@ export class DataFile implements SourcePlace {
     this.#columns = place.indexCache.columnPart();
     this.#ranges = place.indexCache.columnPart();
     this.#statistics = place.indexCache.part();
+    this.#places = place.indexCache.part();
+    this.overlaps = place.indexCache.part();
     this.#packs = place.indexCache.part();
     this.#packRows = place.indexCache.packPart();
     this.#packLasts = place.indexCache.part();
@@ -308,6 +326,17 @@ export class DataFile implements SourcePlace {
     return this.#use(() => (this.#directory as DirectoryCache).locate(deviceIds));
   }
 
+  /** The index entries of these devices, in the order of the file. For many devices, it returns those of all. */
+  async entriesOf(deviceIds: Uint32Array, pacer: Pacer): Promise<readonly EntryPlace[]> {
+    if (deviceIds.length < LISTED_SHARE * this.#readable.directory.devices.size)
+      return entryPlaces(await this.locate(deviceIds), deviceIds, pacer);
+    const known = this.#places.get(0);
+    if (known !== undefined) return known;
+    const all = await entryPlaces(await this.locate(), this.deviceIds(), pacer);
+    if (!this.#isClosing) this.#places.put(0, all, ENTRY_PLACE_BYTES * all.length);
+    return all;
+  }
+
   /** In ascending order. */
   deviceIds(): Uint32Array {
     return this.#readable.directory.devices.ids();
@@ -470,6 +499,8 @@ export class DataFile implements SourcePlace {
     this.#columns.clear();
     this.#ranges.clear();
     this.#statistics.clear();
+    this.#places.clear();
+    this.overlaps.clear();
     this.#packs.clear();
     this.#packRows.clear();
     this.#packLasts.clear();

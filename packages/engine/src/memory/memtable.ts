@@ -55,11 +55,15 @@ const LIST_BYTES = 256;
 const LONG_ROW_WEIGHT = 128 * 1024;
 const NO_BLOCKS: readonly BlockSource[] = [];
 
+let lastSerial = 0;
+
 /**
  * Holds the writes since the last FLUSH, by device: encoded blocks, oldest first, and buffered rows that are newer than
  * all of them. The next FLUSH freezes the memtable, which keeps serving reads until its file is durable.
  */
 export class Memtable {
+  /** Tells the memtables of a process apart, for the keys of caches. */
+  readonly serial = ++lastSerial;
   /** Has a buffer for every device, even if it is empty. */
   readonly #buffers: RowBuffers;
   /** By buffer number. */
@@ -69,6 +73,7 @@ export class Memtable {
   /** The weight of the rows with long texts, which is about twice their size. */
   #longRowsWeight = 0;
   #minTime: bigint | undefined;
+  #maxTime: bigint | undefined;
 
   /** With `copy`, the memtable can only be written to a file. */
   constructor(encoderVersion: EncoderVersion, copy?: MemtableCopy) {
@@ -116,6 +121,15 @@ export class Memtable {
     return this.#minTime;
   }
 
+  get maxTime(): bigint | undefined {
+    return this.#maxTime;
+  }
+
+  /** For scans of the rows of all devices. */
+  get buffers(): Pick<RowBuffers, "count" | "describe" | "logged"> {
+    return this.#buffers;
+  }
+
   /** Adds an encoded block without copying it. Column i is the series `seriesIds[i]`. */
   addBlock(
     device: WrittenDevice,
@@ -125,7 +139,7 @@ export class Memtable {
     bytes: Uint8Array,
   ): void {
     const buffer = this.#buffers.open(device);
-    this.#noteTime(view.base + BigInt(view.firstTime));
+    this.#noteTimes(view.base + BigInt(view.firstTime), view.base + BigInt(view.lastTime));
     for (let column = 0; column < view.columnCount; column++) this.#buffers.countPoints(buffer, view.count(column));
     this.#sealRows(buffer);
     this.#push(buffer, blockSource(index, seriesIds, view, bytes));
@@ -144,7 +158,7 @@ export class Memtable {
       if (row.weight > LONG_ROW_WEIGHT) this.#longRowsWeight += row.weight;
       if (buffers.isFull(buffer)) this.#sealRows(buffer);
     }
-    if (batch.rows > 0) this.#noteTime(batch.timeRange.from);
+    if (batch.rows > 0) this.#noteTimes(batch.timeRange.from, batch.timeRange.to);
   }
 
   /** Encodes a device's buffered rows, so that later rows may have other types. */
@@ -206,8 +220,9 @@ export class Memtable {
     return blocks.length === 0 ? [rows] : [...blocks, rows];
   }
 
-  #noteTime(time: bigint): void {
-    if (this.#minTime === undefined || time < this.#minTime) this.#minTime = time;
+  #noteTimes(first: bigint, last: bigint): void {
+    if (this.#minTime === undefined || first < this.#minTime) this.#minTime = first;
+    if (this.#maxTime === undefined || last > this.#maxTime) this.#maxTime = last;
   }
 
   #sealRows(buffer: number): void {
@@ -225,6 +240,7 @@ export class Memtable {
 
   #push(buffer: number, block: BlockSource): void {
     const blocks = this.#blocks.get(buffer);
+    this.#buffers.noteBlock(buffer);
     if (blocks === undefined) this.#blocks.set(buffer, [block]);
     else blocks.push(block);
     const { length } = block.bytes;

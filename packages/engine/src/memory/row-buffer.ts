@@ -9,12 +9,16 @@ import {
 } from "@ringtide/tsfile";
 import { BufferedRows, MAX_BUFFERED_ROWS, MAX_DECODED_ROWS } from "./buffered-rows.ts";
 import { type FormatsCopy, RowFormats } from "./row-formats.ts";
+import { RowLog, type Segment } from "./row-log.ts";
 import {
+  bodyOf,
   formatOf,
   idAt,
+  isLate,
   type NewRow,
   type PageList,
   pageOf,
+  previousOf,
   type RowIds,
   RowPages,
   seriesIdOf,
@@ -31,6 +35,35 @@ interface PlacedBuffer {
   readonly slot: number;
   readonly buffer: number;
   readonly rows: BufferedRows | undefined;
+}
+
+/** What a scan needs to know of a buffer to read its rows from the log. */
+export class BufferFacts {
+  deviceId = 0;
+  rows = 0;
+  /** The number of rows that were not later than all before them. */
+  lateRows = 0;
+  hasBlocks = false;
+  /** False only if no two of its rows have the same time. */
+  mayRepeatTime = false;
+  /** The first series of every row, if all have the same consecutive ids, or else 0. */
+  firstSeriesId = 0;
+  /** Log position of the newest row. */
+  index = 0;
+  era = 0;
+  first = 0;
+  last = 0;
+  /** The address of the newest row whose time is `last`. */
+  latest = 0;
+}
+
+/** The rows of all buffers at one moment. Later changes do not affect it. */
+export interface LoggedRows {
+  readonly segments: readonly Segment[];
+  /** The rows that the last segment had. */
+  readonly lastRows: number;
+  readonly pages: PageList;
+  readonly formats: readonly RowFormat[];
 }
 
 /** The buffers of a frozen memtable, for another thread. */
@@ -73,7 +106,15 @@ const RUN = 10;
 /** The number of series in that run, and the id of the first one if they are consecutive, or else 0. */
 const RUN_WIDTH = 11;
 const RUN_ID = 12;
-const FIELDS = 13;
+/** The number of late rows, times LATE_ROW, plus flags. Neither is reset when the buffer is cleared. */
+const HISTORY = 13;
+const FIELDS = 14;
+
+const HAS_BLOCKS = 1;
+const MAY_REPEAT_TIME = 2;
+const LATE_ROW = 4;
+/** A late row is compared with at most this many earlier ones. If that is not enough, it may repeat a time. */
+const MAX_COMPARED_ROWS = 64;
 
 /** Data files store a device id in 32 bits. */
 const ID_SPAN = 2 ** 32;
@@ -93,6 +134,7 @@ const ENTRY_BYTES = 40;
 export class RowBuffers {
   readonly #pages: RowPages;
   readonly #formats: RowFormats;
+  readonly #log = new RowLog();
   /** Buffer numbers by device id. */
   readonly #numbers = new Map<number, number>();
   #table: Float64Array<ArrayBuffer>;
@@ -139,7 +181,7 @@ export class RowBuffers {
   /** The memory of all buffers. */
   get sizeBytes(): number {
     const maps = ENTRY_BYTES * (this.#numbers.size + this.#mixedSeries) + MAP_BYTES * this.#mixed.size;
-    return this.#pages.sizeBytes + this.#formats.sizeBytes + this.#table.byteLength + maps;
+    return this.#pages.sizeBytes + this.#log.sizeBytes + this.#formats.sizeBytes + this.#table.byteLength + maps;
   }
 
   find(deviceId: number): number | undefined {
@@ -224,7 +266,10 @@ export class RowBuffers {
     const isRunStart = rows === 0 || !this.#continuesRun(buffer, row);
     const isMixing = isRunStart && rows > 0;
     if (isMixing) this.#addSeries(buffer, row);
-    const address = this.#pages.append(this.#get(buffer, NEWEST), row, isRunStart);
+    const isLateRow = rows > 0 && row.offset <= this.#get(buffer, LAST);
+    if (isLateRow) this.#noteLateRow(buffer, row.offset);
+    const address = this.#pages.append(this.#get(buffer, NEWEST), row, isRunStart, isLateRow);
+    this.#log.add(buffer / FIELDS, this.#pages.list, address, row);
     if (rows === 0 || row.offset < this.#get(buffer, FIRST)) table[buffer + FIRST] = row.offset;
     if (rows === 0 || row.offset >= this.#get(buffer, LAST)) {
       table[buffer + LAST] = row.offset;
@@ -241,6 +286,62 @@ export class RowBuffers {
     table[buffer + ROWS] = rows + 1;
     table[buffer + WEIGHT] = this.#get(buffer, WEIGHT) + row.weight + (isMixing ? RUN_WEIGHT : 0);
     this.countPoints(buffer, row.format.types.length);
+  }
+
+  #noteLateRow(buffer: number, offset: number): void {
+    const history = this.#get(buffer, HISTORY) + LATE_ROW;
+    const isKnown = (history & (HAS_BLOCKS | MAY_REPEAT_TIME)) !== 0;
+    this.#table[buffer + HISTORY] = isKnown || !this.#mayHaveTime(buffer, offset) ? history : history + MAY_REPEAT_TIME;
+  }
+
+  /** Walks back to a row that was the latest when it arrived, and is earlier than this time. So are all before it. */
+  #mayHaveTime(buffer: number, offset: number): boolean {
+    const rows = this.#get(buffer, ROWS);
+    let address = this.#get(buffer, NEWEST);
+    if (offset < this.#get(buffer, FIRST)) return false;
+    for (let compared = 0; compared < rows; compared++) {
+      const page = pageOf(this.#pages.list, address);
+      const at = startOf(address);
+      const format = formatOf(this.#formats.list, page, at);
+      const own = format.offsetAt(page, bodyOf(at, format));
+      if (own === offset || compared === MAX_COMPARED_ROWS) return true;
+      if (own < offset && !isLate(page, at)) return false;
+      address = previousOf(page, at);
+    }
+    return false;
+  }
+
+  /** Call it when the device gets a block. */
+  noteBlock(buffer: number): void {
+    const history = this.#get(buffer, HISTORY);
+    if ((history & HAS_BLOCKS) === 0) this.#table[buffer + HISTORY] = history + HAS_BLOCKS;
+  }
+
+  /** The number of buffers. The log and `describe` count them from 0. */
+  get count(): number {
+    return this.#numbers.size;
+  }
+
+  describe(nth: number, facts: BufferFacts): void {
+    const buffer = FIELDS * nth;
+    const history = this.#get(buffer, HISTORY);
+    facts.deviceId = this.#get(buffer, KEY) >>> 0;
+    facts.rows = this.#get(buffer, ROWS);
+    facts.lateRows = history >>> 2;
+    facts.hasBlocks = (history & HAS_BLOCKS) !== 0;
+    facts.mayRepeatTime = (history & MAY_REPEAT_TIME) !== 0;
+    facts.firstSeriesId = this.#mixed.size > 0 && this.#mixed.has(buffer) ? 0 : this.#get(buffer, RUN_ID);
+    facts.index = this.#get(buffer, INDEX);
+    facts.era = this.#get(buffer, ERA);
+    facts.first = this.#get(buffer, FIRST);
+    facts.last = this.#get(buffer, LAST);
+    facts.latest = this.#get(buffer, LATEST);
+  }
+
+  /** The log may still list rows that were removed from their buffers. Those devices have blocks. */
+  logged(): LoggedRows {
+    const segments = this.#log.segments.slice();
+    return { segments, lastRows: segments.at(-1)?.rows ?? 0, pages: this.#pages.list, formats: this.#formats.list };
   }
 
   /** Records the series of a row that differ from those of the previous row. */
@@ -316,6 +417,7 @@ export class RowBuffers {
   /** Removes the rows of a buffer. */
   clear(buffer: number): void {
     this.#pages.release(this.#get(buffer, NEWEST), this.#get(buffer, ROWS));
+    this.#log.keepPages(this.#pages.list);
     this.#table[buffer + ROWS] = 0;
     this.#table[buffer + WEIGHT] = 0;
     this.#mixedSeries -= this.#mixed.get(buffer)?.size ?? 0;

@@ -14,7 +14,9 @@ const FORMAT_AT = 6;
 const HEAD_BYTES = 10;
 const STARTS_RUN = 1;
 const LISTS_IDS = 2;
-const FLAG_BITS = 2;
+/** Its time is not after those of all earlier rows in its buffer. */
+const IS_LATE = 4;
+const FLAG_BITS = 3;
 
 /** A row's address is the number of its page times this, plus its position. A larger row has its own page. */
 export const PAGE_BYTES = 64 * 1024;
@@ -75,6 +77,10 @@ export function startsRun(page: DataView, at: number): boolean {
   return (page.getUint8(at + FORMAT_AT) & STARTS_RUN) !== 0;
 }
 
+export function isLate(page: DataView, at: number): boolean {
+  return (page.getUint8(at + FORMAT_AT) & IS_LATE) !== 0;
+}
+
 export function formatOf(formats: readonly RowFormat[], page: DataView, at: number): RowFormat {
   return formats[page.getUint32(at + FORMAT_AT, true) >>> FLAG_BITS] as RowFormat;
 }
@@ -132,14 +138,19 @@ export class RowPages {
   }
 
   /** Stores a row after the one at `previous`, and returns its address. */
-  append(previous: number, { format, formatNumber, ids, memory, start }: NewRow, isRunStart: boolean): number {
+  append(
+    previous: number,
+    { format, formatNumber, ids, memory, start }: NewRow,
+    isRunStart: boolean,
+    isLateRow: boolean,
+  ): number {
     const isListed = typeof ids !== "number";
     const idBytes = isRunStart ? 4 * (isListed ? ids.length : 1) : 0;
     const bodyBytes = format.sizeAt(memory, start);
     const address = this.#allocate(idBytes + bodyOf(0, format) + bodyBytes) + idBytes;
     const page = pageOf(this.#pages, address);
     const at = startOf(address);
-    const flags = isRunStart ? STARTS_RUN | (isListed ? LISTS_IDS : 0) : 0;
+    const flags = (isRunStart ? STARTS_RUN | (isListed ? LISTS_IDS : 0) : 0) | (isLateRow ? IS_LATE : 0);
     for (let i = 0; 4 * i < idBytes; i++) page.setUint32(at - 4 - 4 * i, idAt(ids, i), true);
     link(page, at, previous);
     page.setUint32(at + FORMAT_AT, (formatNumber << FLAG_BITS) | flags, true);

@@ -3,13 +3,16 @@ import { DataType, seriesTypeOf, valueAs } from "@ringtide/tsfile";
 import type { PieceRequest, ScannedSeries, SeriesPiece } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { type CapturedDevice, captureDevice, NO_ID } from "../scanning/device-queue.ts";
+import { isFleet } from "../scanning/fleet-scan.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
-import type { DevicesRequest, LastVisitor, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "../scans.ts";
+import { readLastRows } from "../scanning/last-rows.ts";
+import { runSteps } from "../scanning/source-pass.ts";
+import type { DevicesRequest, LastVisitor, ScanBatch, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "../scans.ts";
 import type { Wanted } from "../sources/source.ts";
 import type { ReadLimits } from "./eras.ts";
 import type { LastValues } from "./last.ts";
 import { seriesPieces } from "./pieces.ts";
-import { scan } from "./scan.ts";
+import { scan, scanTools } from "./scan.ts";
 import { ScanSplitter } from "./tasks/split.ts";
 
 /** The last points of up to this many devices are cached by device. Those of more would evict the indexes. */
@@ -48,7 +51,7 @@ export class Reader {
     const { devices, signal } = request;
     const pacer = new Pacer(options.clock);
     const left =
-      devices.length <= CACHED_LAST_DEVICES ? devices.keys() : await lastOfDevices(options, request, visitor, pacer);
+      devices.length <= CACHED_LAST_DEVICES ? devices.keys() : await this.#lastOfMany(request, visitor, pacer);
     for (const listings of Map.groupBy(left, (at) => devices[at]).values()) {
       if (pacer.isDue) await pacer.pace();
       signal.throwIfAborted();
@@ -72,6 +75,20 @@ export class Reader {
             visitor.point(at, i, point.time, valueAs(point.value, (series[i] as ScannedSeries).type));
         }
     }
+  }
+
+  /** Returns the positions of the devices that must be read one at a time. */
+  async #lastOfMany(request: DevicesRequest, visitor: LastVisitor, pacer: Pacer): Promise<readonly number[]> {
+    const options = this.#options;
+    let left: Uint32Array | undefined;
+    if (visitor.rows !== undefined && isFleet(options, request.devices.length)) {
+      const steps = readLastRows(options, request, visitor.takesPartialRows === true, scanTools(options.limits, pacer));
+      const batches = runSteps(steps, pacer, request.signal);
+      let next = await batches.next();
+      for (; next.done !== true; next = await batches.next()) visitor.rows(next.value as ScanBatch);
+      left = next.value;
+    }
+    return left?.length === 0 ? [] : lastOfDevices(options, request, visitor, pacer, left);
   }
 
   /** A device may expire while it is read, so a series that does not exist is empty. */

@@ -1,10 +1,11 @@
-/* Chooses between the two access methods of a scan: file after file, or device after device. */
+/* Chooses between the two access methods of a scan: source after source, or device after device. */
 
 import type { Pacer } from "@ringtide/common";
 import type { DataFile } from "../files/data-file.ts";
-import { captureDevice, DeviceQueue, type ReadableReplica } from "../scanning/device-queue.ts";
-import { FleetScan, STEP_LOOKUPS } from "../scanning/fleet-scan.ts";
-import { IndexLocations } from "../scanning/index-locations.ts";
+import { type CapturedDevice, captureDevice, DeviceQueue, type ReadableReplica } from "../scanning/device-queue.ts";
+import type { ScanTools } from "../scanning/file-layer.ts";
+import { isFleet, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
+import { runSteps, type Steps, stepsOf, waitFor } from "../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
 import type { DeviceSnapshot, ReadLimits } from "./eras.ts";
@@ -12,6 +13,9 @@ import type { DeviceSnapshot, ReadLimits } from "./eras.ts";
 /** A few devices with many points each are read one at a time, because that caches their summaries and decoded columns. */
 const FEW_DEVICES = 1000;
 const MANY_POINTS = 20_000;
+/** One for each series and each source in memory, per device. They limit the memory of a slice, and the work of a step. */
+const SLICE_LOOKUPS = 262_144;
+const STEP_LOOKUPS = 512;
 
 export function hasFewLongDevices(replica: ReadableReplica, { devices, range }: DevicesRequest): boolean {
   if (devices.length > FEW_DEVICES) return false;
@@ -42,44 +46,52 @@ export function scan(
   return scanOneDevice(device, files, request, limits, pacer);
 }
 
-async function* scanMany(
+function scanMany(
   replica: ReadableReplica,
   request: ScanRequest,
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<ScanOutput> {
-  const { range, signal } = request;
+  return runSteps(stepsOfMany(replica, request, scanTools(limits, pacer)), pacer, request.signal);
+}
+
+export function scanTools(limits: ReadLimits, pacer: Pacer): ScanTools {
+  return { pacer, scanAlone: (device, files, request) => scanOneDevice(device, files, request, limits, pacer) };
+}
+
+function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: ScanTools): Steps {
+  const { devices, range, signal, isUnordered } = request;
   signal.throwIfAborted();
   if (range.from > range.to) return;
-  const queue = await DeviceQueue.of(replica, request, pacer);
-  if (hasFewLongDevices(replica, request)) {
-    while (!queue.isEmpty) {
-      const files = replica.files();
-      for (const device of queue.takeListings()) yield* scanOneDevice(device, files, request, limits, pacer);
-    }
-    return;
-  }
-  const fleet = new FleetScan(request, pacer);
-  const locations = new IndexLocations(queue.deviceIds);
+  const areLong = hasFewLongDevices(replica, request);
+  const left =
+    isUnordered === true && !areLong && isFleet(replica, devices.length)
+      ? yield* scanFleet(replica, request, tools)
+      : undefined;
+  if (left?.length === 0) return;
+  const queue = yield* waitFor(DeviceQueue.of(replica, request, tools.pacer, left));
   while (!queue.isEmpty) {
     const all = replica.files();
     const files = all.filter((file) => file.mayHaveTimes(range));
-    locations.moveTo(queue.position, files.length);
-    await locations.load(files, pacer);
-    const rangesOf = locations.inAll(files);
-    fleet.beginRound(files);
-    let pacedAt = 0;
+    if (areLong) {
+      for (const device of queue.takeListings()) yield* stepsOf(tools.scanAlone(device, files, request));
+      continue;
+    }
+    const slice: CapturedDevice[] = [];
     // The rows in memory fit these files only until a flush or a compaction ends.
-    while (queue.position < locations.end && !fleet.isFull && replica.files() === all) {
+    for (
+      let lookups = 0, pausedAt = 0;
+      !queue.isEmpty && slice.length < SLICE_DEVICES && lookups < SLICE_LOOKUPS && replica.files() === all;
+    ) {
       do {
         const device = queue.take();
-        fleet.add(device, rangesOf(device));
+        slice.push(device);
+        lookups += 1 + device.series.length + device.inMemory.length;
       } while (queue.repeatsDevice);
-      if (fleet.lookups - pacedAt < STEP_LOOKUPS) continue;
-      pacedAt = fleet.lookups;
-      if (pacer.isDue) await pacer.pace();
+      if (lookups - pausedAt < STEP_LOOKUPS) continue;
+      pausedAt = lookups;
+      yield;
     }
-    yield* fleet.read();
-    for (const device of fleet.largeDevices) yield* scanOneDevice(device, files, request, limits, pacer);
+    yield* scanSlice(slice, files, request, tools);
   }
 }

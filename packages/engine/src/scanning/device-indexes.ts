@@ -33,6 +33,10 @@ export class DeviceIndexes {
     return this.#entries.length;
   }
 
+  get isLoaded(): boolean {
+    return this.#unread.length === 0;
+  }
+
   get sizeBytes(): number {
     return this.#reads.wantedBytes + this.#packBytes;
   }

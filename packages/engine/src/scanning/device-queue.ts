@@ -1,5 +1,5 @@
 import { type Pacer, RingtideError } from "@ringtide/common";
-import { lowerBound, MIN_TIME, storedType, typeName, widensTo } from "@ringtide/tsfile";
+import { lowerBound, MIN_TIME, rowNumbers, storedType, typeName, widensTo } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
@@ -20,6 +20,8 @@ export interface ReadableReplica {
 export const NO_ID = 0;
 const NO_SOURCES: readonly Source[] = [];
 const NO_DELETIONS: readonly Deletion[] = [];
+const NO_SERIES: readonly ScannedSeries[] = [];
+const ID_SPAN = 2 ** 32;
 const DEVICES_PER_STEP = 1024;
 
 const REQUIRED = new WeakMap<readonly ScannedSeries[], readonly ScannedSeries[]>();
@@ -44,25 +46,31 @@ export class CapturedDevice {
   deletions = NO_DELETIONS;
   /** The start of the request's range, or the later time from which the device's points have not expired. */
   from = MIN_TIME;
-  readonly #ids: Uint32Array;
-  readonly #start: number;
+  readonly #ids: ArrayLike<number>;
   #wanted: readonly Wanted[] | undefined;
 
-  /** From `start` on, `ids` has the id of the device and then those of its series. */
-  constructor(at: number, series: readonly ScannedSeries[], ids: Uint32Array, start: number) {
+  /** `ids` has the id of the device and then those of its series. */
+  constructor(at: number, series: readonly ScannedSeries[], ids: ArrayLike<number>) {
     this.at = at;
-    this.id = ids[start] as number;
+    this.id = ids[0] as number;
     this.series = series;
     this.#ids = ids;
-    this.#start = start;
   }
 
   seriesId(series: number): number {
-    return this.#ids[this.#start + 1 + series] as number;
+    return this.#ids[1 + series] as number;
   }
 
   withoutOptionalSeries(): CapturedDevice {
-    const device = new CapturedDevice(this.at, requiredOf(this.series), this.#ids, this.#start);
+    return this.#with(requiredOf(this.series));
+  }
+
+  withoutSeries(): CapturedDevice {
+    return this.#with(NO_SERIES);
+  }
+
+  #with(series: readonly ScannedSeries[]): CapturedDevice {
+    const device = new CapturedDevice(this.at, series, this.#ids);
     device.inMemory = this.inMemory;
     device.deletions = this.deletions;
     device.from = this.from;
@@ -88,10 +96,9 @@ export function captureDevice(
   copiesRows = false,
 ): CapturedDevice {
   const series = request.seriesOf(at);
-  const ids = new Uint32Array(1 + series.length);
-  const { schema } = replica.state;
-  writeIds(schema.rowTargets.device(request.devices[at] as string | number), series, ids, 0);
-  return captureState(replica, request, new CapturedDevice(at, series, ids, 0), copiesRows);
+  const device = replica.state.schema.rowTargets.device(request.devices[at] as string | number);
+  const ids = idsAt(device, positionsIn(device, series));
+  return captureState(replica, request, new CapturedDevice(at, series, ids), copiesRows);
 }
 
 function captureState(
@@ -113,69 +120,109 @@ function addSources(device: CapturedDevice, memtable: Memtable, copiesRows: bool
   if (sources.length > 0) device.inMemory = device.inMemory.length === 0 ? sources : device.inMemory.concat(sources);
 }
 
-/** Leaves `NO_ID` for a missing device, and for a series that the device lacks or has with another type. */
-function writeIds(device: Device | undefined, series: readonly ScannedSeries[], ids: Uint32Array, start: number): void {
-  if (device === undefined) return;
-  ids[start] = device.id;
-  for (let i = 0, position = -1; i < series.length; i++) {
-    const { measurement, type } = series[i] as ScannedSeries;
-    position = device.positionOf(measurement, position + 1);
-    if (position < 0) continue;
+/** The position of each series in the device, or −Infinity if the device lacks it or has it with another type. */
+function positionsIn(device: Device | undefined, series: readonly ScannedSeries[]): readonly number[] {
+  let position = -1;
+  return series.map(({ measurement, type }) => {
+    position = device?.positionOf(measurement, position + 1) ?? -1;
+    if (device === undefined || position < 0) return Number.NEGATIVE_INFINITY;
     const format = device.formatAt(position);
-    if (format.seriesType === type) ids[start + 1 + i] = device.idAt(position);
+    if (format.seriesType === type) return position;
     // Unlike a series that was dropped and created again, a widened one was never empty.
-    else if (format.widenedFrom !== undefined && widensTo(type, format.type))
+    if (format.widenedFrom !== undefined && widensTo(type, format.type))
       throw new RingtideError(
         "TYPE_CHANGED",
         `${device.path}.${measurement} was widened to ${typeName(format.type)} during the query: run it again`,
       );
+    return Number.NEGATIVE_INFINITY;
+  });
+}
+
+/** The id of the device, and then those of the series at these positions. `NO_ID` stands for what is missing. */
+function idsAt(device: Device | undefined, positions: readonly number[]): number[] {
+  const ids = [device?.id ?? NO_ID];
+  for (const position of positions) ids.push(device === undefined || position < 0 ? NO_ID : device.idAt(position));
+  return ids;
+}
+
+/** Looks up a list of series once for each kind of device. */
+export class SeriesFinder {
+  readonly #table: Schema["table"];
+  readonly #known = new Map<readonly ScannedSeries[], Map<number, readonly number[]>>();
+  #kind = -1;
+  #series: readonly ScannedSeries[] | undefined;
+  #positions: readonly number[] = [];
+
+  constructor({ table }: Schema) {
+    this.#table = table;
+  }
+
+  /** See `positionsIn`. Devices of one kind get the same array. */
+  positionsOf(deviceId: number, series: readonly ScannedSeries[]): readonly number[] {
+    const kind = this.#table.kindOf(deviceId);
+    if (kind === this.#kind && series === this.#series) return this.#positions;
+    const ofKinds = this.#known.get(series) ?? new Map<number, readonly number[]>();
+    const positions = ofKinds.get(kind) ?? positionsIn(this.#table.device(deviceId), series);
+    this.#known.set(series, ofKinds.set(kind, positions));
+    this.#kind = kind;
+    this.#series = series;
+    this.#positions = positions;
+    return positions;
+  }
+
+  /** See `idsAt`. */
+  idsOf(deviceId: number, series: readonly ScannedSeries[]): number[] {
+    const positions = this.positionsOf(deviceId, series);
+    const firstId = this.#table.firstSeriesIdOf(deviceId);
+    if (firstId === NO_ID) return idsAt(this.#table.device(deviceId), positions);
+    const ids = [deviceId];
+    for (const position of positions) ids.push(position < 0 ? NO_ID : firstId + position);
+    return ids;
   }
 }
 
-/** The ids of a request's devices and series. */
-interface RequestIds {
-  /** They are valid while the schema has this version. */
-  readonly version: symbol;
-  /** The positions in the request, and the devices' ids, in the order of the data files: by slot, then by id. */
-  readonly order: Uint32Array;
-  readonly deviceIds: Uint32Array;
-  /** For each device of the request, its id and then the ids of its series, from `starts[device]` on. */
-  readonly ids: Uint32Array;
-  readonly starts: Uint32Array;
-}
-
-/**
- * Looking up a large fleet in the schema takes a quarter of a scan. A caller that repeats a query passes the same list
- * again, and an entry lives as long as that list.
- */
-const KNOWN_IDS = new WeakMap<DevicesRequest["devices"], RequestIds>();
-
-/** Hands out the devices of a request in the order of the data files. */
+/** Hands out devices of a request in the order of the data files: by slot, then by id. */
 export class DeviceQueue {
+  /** The ids that the devices had when the queue was created, in its order. */
+  readonly deviceIds: Uint32Array;
   readonly #replica: ReadableReplica;
   readonly #request: DevicesRequest;
-  readonly #known: RequestIds;
+  readonly #finder: SeriesFinder;
+  /** Positions in the request. */
+  readonly #order: Uint32Array;
   #next = 0;
 
-  private constructor(replica: ReadableReplica, request: DevicesRequest, known: RequestIds) {
+  private constructor(replica: ReadableReplica, request: DevicesRequest, order: Uint32Array, deviceIds: Uint32Array) {
     this.#replica = replica;
     this.#request = request;
-    this.#known = known;
+    this.#finder = new SeriesFinder(replica.state.schema);
+    this.#order = order;
+    this.deviceIds = deviceIds;
   }
 
-  static async of(replica: ReadableReplica, request: DevicesRequest, pacer: Pacer): Promise<DeviceQueue> {
+  /** Without `positions`, it has all devices of the request. */
+  static async of(
+    replica: ReadableReplica,
+    request: DevicesRequest,
+    pacer: Pacer,
+    positions?: Uint32Array,
+  ): Promise<DeviceQueue> {
     const { schema } = replica.state;
-    let known = KNOWN_IDS.get(request.devices);
-    if (known?.version !== schema.version) {
-      known = await lookUpIds(schema, request, pacer);
-      KNOWN_IDS.set(request.devices, known);
+    const all = schema.idsOf(request.devices);
+    const listed = positions ?? rowNumbers(0, all.length);
+    // Sorting plain numbers needs no callback.
+    const keys = new Float64Array(listed.length);
+    for (let i = 0; i < keys.length; i++) {
+      const id = all[listed[i] as number] as number;
+      keys[i] = id === NO_ID ? -1 - i : schema.table.slotOf(id) * ID_SPAN + id;
     }
-    return new DeviceQueue(replica, request, known);
-  }
-
-  /** The ids that the devices had when the scan began, in its order. */
-  get deviceIds(): Uint32Array {
-    return this.#known.deviceIds;
+    const order = await positionsInOrder(keys, pacer);
+    const deviceIds = new Uint32Array(order.length);
+    for (let i = 0; i < order.length; i++) {
+      order[i] = listed[order[i] as number] as number;
+      deviceIds[i] = all[order[i] as number] as number;
+    }
+    return new DeviceQueue(replica, request, order, deviceIds);
   }
 
   /** The position in the scan of the next device. */
@@ -184,30 +231,22 @@ export class DeviceQueue {
   }
 
   get isEmpty(): boolean {
-    return this.#next === this.#known.order.length;
+    return this.#next === this.#order.length;
   }
 
   /** True if the next device is the previous one again. It must be taken in the same step, to be in the same state. */
   get repeatsDevice(): boolean {
-    return isRepeated(this.#known.deviceIds, this.#next);
+    return isRepeated(this.deviceIds, this.#next);
   }
 
   /** Captures the next device, like `captureDevice`. */
   take(): CapturedDevice {
-    const { version, order, deviceIds, ids, starts } = this.#known;
-    const replica = this.#replica;
-    const request = this.#request;
     const position = this.#next++;
-    const at = order[position] as number;
-    let device =
-      version === replica.state.schema.version
-        ? captureState(replica, request, new CapturedDevice(at, request.seriesOf(at), ids, starts[at] as number), false)
-        : captureDevice(replica, request, at);
-    // A device with another id did not exist at some moment of the scan, and is read in that state.
-    if (device.id !== deviceIds[position])
-      device = new CapturedDevice(at, device.series, new Uint32Array(1 + device.series.length), 0);
+    const at = this.#order[position] as number;
+    const series = this.#request.seriesOf(at);
+    const device = new CapturedDevice(at, series, this.#finder.idsOf(this.deviceIds[position] as number, series));
     device.position = position;
-    return device;
+    return captureState(this.#replica, this.#request, device, false);
   }
 
   /** Captures the next device as often as the request lists it. */
@@ -223,35 +262,6 @@ export function isRepeated(deviceIds: Uint32Array, position: number): boolean {
   return (
     position < deviceIds.length && deviceIds[position] === deviceIds[position - 1] && deviceIds[position] !== NO_ID
   );
-}
-
-async function lookUpIds(schema: Schema, { devices, seriesOf }: DevicesRequest, pacer: Pacer): Promise<RequestIds> {
-  const { version } = schema;
-  const starts = new Uint32Array(devices.length);
-  let ids = new Uint32Array(2 * devices.length);
-  // A key has the slot in its high bits and the id in its low ones. Sorting plain numbers needs no callback.
-  const keys = new Float64Array(devices.length);
-  let end = 0;
-  for (let at = 0, pacedAt = 0; at < devices.length; at++) {
-    if (end - pacedAt >= DEVICES_PER_STEP) {
-      pacedAt = end;
-      if (pacer.isDue) await pacer.pace();
-    }
-    const device = schema.rowTargets.device(devices[at] as string | number);
-    const series = seriesOf(at);
-    starts[at] = end;
-    end += 1 + series.length;
-    if (end > ids.length) {
-      const grown = new Uint32Array(2 * end);
-      grown.set(ids);
-      ids = grown;
-    }
-    writeIds(device, series, ids, starts[at] as number);
-    keys[at] = device === undefined ? -1 - at : device.slot * 2 ** 32 + device.id;
-  }
-  const order = await positionsInOrder(keys, pacer);
-  const deviceIds = order.map((at) => ids[starts[at] as number] as number);
-  return { version, order, deviceIds, ids: ids.slice(0, end), starts };
 }
 
 /** Returns the positions of the keys in ascending order of the keys. Equal keys keep their order. */

@@ -6,7 +6,6 @@ import {
   computeStatistics,
   isBytesType,
   MAX_TIME,
-  MIN_TIME,
   type Pack,
   type Range,
   storedType,
@@ -23,7 +22,6 @@ import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../s
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, NO_ID, type ReadableReplica } from "./device-queue.ts";
 import { IndexLocations } from "./index-locations.ts";
-import { LastRows } from "./last-rows.ts";
 
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
@@ -145,18 +143,18 @@ export async function lastOfDevices(
   request: DevicesRequest,
   visitor: LastVisitor,
   pacer: Pacer,
+  positions: Uint32Array | undefined,
 ): Promise<readonly number[]> {
   const left: number[] = [];
-  const queue = await DeviceQueue.of(replica, request, pacer);
+  const queue = await DeviceQueue.of(replica, request, pacer, positions);
   const indexes = new DeviceIndexes(request);
   const locations = new IndexLocations(queue.deviceIds);
-  const rows = visitor.rows && new LastRows(request.range.to, visitor.rows);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files();
     locations.moveTo(queue.position, files.length);
-    let devices: CapturedDevice[] = [];
+    const devices: CapturedDevice[] = [];
     let series = 0;
     while ((series + devices.length < RUN_SERIES && queue.position < locations.end) || queue.repeatsDevice) {
       const device = queue.take();
@@ -164,15 +162,6 @@ export async function lastOfDevices(
       series += device.series.length;
     }
     const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
-    if (rows !== undefined) {
-      const [latest, second] = latestFirst.map(([, file]) => file);
-      devices = rows.fromMemory(devices, latest?.maxTime ?? MIN_TIME);
-      if (latest !== undefined && devices.some(({ inMemory }) => inMemory.length === 0)) {
-        if (!locations.has(latest)) await locations.load([latest], pacer);
-        devices = rows.fromPacks(devices, { file: latest, rangeOf: locations.in(latest) }, second?.maxTime ?? MIN_TIME);
-      }
-      series = devices.reduce((count, device) => count + device.series.length, 0);
-    }
     const points = new Points(series, request.range.from);
     let start = 0;
     const run = devices.map((device) => {

@@ -1,126 +1,243 @@
 /*
- * The usual case of the last points of a fleet: all series of a device end in one row, which is later than everything
- * else that the replica has. Such rows are passed on as columns, without an object for each point.
+ * The last rows of a fleet, source by source. The tables of the packs and of the memtables say which source has each
+ * device's latest row, so only that row is read.
  */
 
-import { type ColumnBatch, clampedOffset, type Pack, type Range, storedType } from "@ringtide/tsfile";
-import type { DataFile } from "../files/data-file.ts";
-import { BufferedRows } from "../memory/buffered-rows.ts";
-import type { ScanBatch, ScannedSeries } from "../scans.ts";
-import { columnOfSeries, type Source } from "../sources/source.ts";
-import type { CapturedDevice } from "./device-queue.ts";
-import { MemoryRows } from "./memory-rows.ts";
-import { RunList, scanBatch } from "./run-collector.ts";
-import { OffsetRange, type PackView, viewOf } from "./scan-plan.ts";
+import { ERA_SPAN, hasBit, MAX_TIME, type PackRows } from "@ringtide/tsfile";
+import type { Memtable } from "../memory/memtable.ts";
+import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
+import { formatOf, pageOf, startOf } from "../memory/row-pages.ts";
+import type { DevicesRequest } from "../scans.ts";
+import type { ReadableReplica } from "./device-queue.ts";
+import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
+import { positionsOf } from "./fleet-scan.ts";
+import { RowBatcher } from "./log-layer.ts";
+import { columnReaderOf, forEachView, type PackView, PackViews } from "./pack-reader.ts";
+import { scanBatch } from "./run-collector.ts";
+import { Selection } from "./selection.ts";
+import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
 
-/** The file whose rows are later than those of all other files, and where it has the devices. */
-export interface LatestFile {
-  readonly file: DataFile;
-  readonly rangeOf: (position: number) => Range | undefined;
+const ERA_TICKS = Number(ERA_SPAN);
+const NO_VERSION = -1;
+
+/** A memtable at the start of the read. */
+interface MemoryState {
+  readonly version: number;
+  readonly logged: LoggedRows;
+  /** The position of each buffer's device, or -1. In this order, the latest rows mostly follow each other in their pages. */
+  readonly positions: Int32Array;
 }
 
-/** Takes the last rows of the devices of one run. Each method returns the devices that it could not decide. */
-export class LastRows {
-  readonly #range: OffsetRange;
-  readonly #emit: (batch: ScanBatch) => void;
+/**
+ * Yields the latest row of each device, if it is in the range and has all series. With `takesPartialRows`, it may lack
+ * some. Returns the positions of the devices whose points must be searched one by one.
+ */
+export function* readLastRows(
+  replica: ReadableReplica,
+  request: DevicesRequest,
+  takesPartialRows: boolean,
+  tools: ScanTools,
+): Steps<Uint32Array> {
+  const selection = yield* Selection.ofRequest(replica, request);
+  if (selection.nextListing !== undefined) return selection.requested;
+  const search = new LatestRows(selection, request, takesPartialRows);
+  const files = replica.files().map((file) => new FileLayer(file, tools));
+  const memtables = [...replica.flushing(), replica.state.memtable];
+  const memory = memtables.map((memtable, i) => search.searchMemory(memtable, files.length + i));
+  for (const [version, layer] of Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime))) {
+    if (layer.maxTime < request.range.from || !search.selectEndingBy(layer.maxTime)) break;
+    yield* layer.forEachEntry(search.pass, (entries) => search.searchEntries(entries, version));
+  }
+  const versions = search.dropHidden();
+  for (const state of memory) if (versions.has(state.version)) yield* search.readMemory(state);
+  for (const [version, layer] of files.entries()) if (versions.has(version)) yield* search.readFile(layer, version);
+  return positionsOf(search.isLeft);
+}
 
-  constructor(toTime: bigint, emit: (batch: ScanBatch) => void) {
-    this.#range = new OffsetRange(toTime);
-    this.#emit = emit;
+/** The latest row of each device so far. A version is the position of a file, or a greater number for a memtable. */
+class LatestRows {
+  readonly pass: SourcePass;
+  readonly isLeft: Uint8Array;
+  readonly #selection: Selection;
+  readonly #end: bigint;
+  readonly #views: PackViews;
+  readonly #eras: Int16Array;
+  readonly #offsets: Float64Array;
+  readonly #versions: Int32Array;
+  /** 1 if the row must have all series. An older row with the same time could have the others. */
+  readonly #needsAll: Uint8Array;
+  /** For rows in memory: the address, and `BufferFacts.firstSeriesId`. */
+  readonly #addresses: Float64Array;
+  readonly #rowIds: Uint32Array;
+
+  constructor(selection: Selection, request: DevicesRequest, takesPartialRows: boolean) {
+    const { length } = selection.deviceIds;
+    const { devices, seriesOf, signal, range } = request;
+    const all = { devices, seriesOf, signal, range: { from: range.from, to: MAX_TIME } };
+    this.pass = new SourcePass(selection, all, new Uint8Array(length));
+    this.isLeft = new Uint8Array(length);
+    this.#selection = selection;
+    this.#end = range.to;
+    this.#views = new PackViews(this.pass);
+    this.#eras = new Int16Array(length);
+    this.#offsets = new Float64Array(length);
+    this.#versions = new Int32Array(length).fill(NO_VERSION);
+    this.#needsAll = new Uint8Array(length).fill(takesPartialRows ? 0 : 1);
+    this.#addresses = new Float64Array(length);
+    this.#rowIds = new Uint32Array(length);
   }
 
-  /** A deletion, a TTL or the end of the range may hide the row. */
-  #isVisible(device: CapturedDevice, base: bigint, time: number): boolean {
-    return device.deletions.length === 0 && this.#range.moveTo(device, base).overlaps(time, time);
+  /** Returns true if the row is now the device's latest. */
+  #offer(at: number, era: number, offset: number, version: number): boolean {
+    const known = this.#versions[at] as number;
+    const order = known === NO_VERSION ? 1 : era - (this.#eras[at] as number) || offset - (this.#offsets[at] as number);
+    if (order === 0) this.#needsAll[at] = 1;
+    if (order < 0 || (order === 0 && version < known)) return false;
+    this.#eras[at] = era;
+    this.#offsets[at] = offset;
+    this.#versions[at] = version;
+    return true;
   }
 
-  /** No file has a row after `filesEnd`. */
-  fromMemory(devices: readonly CapturedDevice[], filesEnd: bigint): CapturedDevice[] {
-    const left: CapturedDevice[] = [];
-    const taken: { readonly device: CapturedDevice; readonly row: BufferedRows }[] = [];
-    const memory = new MemoryRows();
-    for (const device of devices) {
-      const row = lastBufferedRow(device);
+  searchMemory({ buffers }: Memtable, version: number): MemoryState {
+    const positions = new Int32Array(buffers.count);
+    const facts = new BufferFacts();
+    for (let buffer = 0; buffer < positions.length; buffer++) {
+      buffers.describe(buffer, facts);
+      const at = this.#selection.positionOf(facts.deviceId);
+      positions[buffer] = at;
+      if (at < 0) continue;
+      if (facts.hasBlocks) this.isLeft[at] = 1;
+      if (facts.mayRepeatTime) this.#needsAll[at] = 1;
+      if (facts.hasBlocks || !this.#offer(at, facts.era, facts.last, version)) continue;
+      this.#addresses[at] = facts.latest;
+      this.#rowIds[at] = facts.firstSeriesId;
+    }
+    return { version, logged: buffers.logged(), positions };
+  }
+
+  /** Makes the pass read the devices whose latest row so far may not be after this time. False if there are none. */
+  selectEndingBy(time: bigint): boolean {
+    const { isRead } = this.pass;
+    const end = Number(time);
+    for (let at = 0; at < isRead.length; at++) {
+      const isOpen =
+        this.#versions[at] === NO_VERSION ||
+        (this.#eras[at] as number) * ERA_TICKS + (this.#offsets[at] as number) <= end;
+      isRead[at] = isOpen && this.isLeft[at] === 0 && this.#selection.deviceIds[at] !== 0 ? 1 : 0;
+    }
+    return isRead.includes(1);
+  }
+
+  /** Blocks have the last point of each series in their statistics, which the search by series reads. */
+  *searchEntries({ packs, own }: LoadedEntries, version: number): Steps {
+    for (const { at } of own) this.isLeft[at] = 1;
+    for (const pack of packs) {
+      const era = Number(pack.base / ERA_SPAN);
+      for (const { members } of this.#views.of(pack))
+        for (let i = 0; i < members.count; i++)
+          this.#offer(members.ids[i] as number, era, pack.lastTimes[members.from[i] as number] as number, version);
+      yield;
+    }
+  }
+
+  /** Drops the rows that are outside the range, expired, or perhaps deleted. Returns the versions of the others. */
+  dropHidden(): ReadonlySet<number> {
+    const { pass, isLeft } = this;
+    const versions = new Set<number>();
+    let era = Number.NaN;
+    let base = 0n;
+    let end = 0;
+    let recent = NO_VERSION;
+    for (let at = 0; at < isLeft.length; at++) {
+      const version = this.#versions[at] as number;
+      if (version === NO_VERSION) continue;
+      if (this.#eras[at] !== era) {
+        era = this.#eras[at] as number;
+        base = BigInt(era) * ERA_SPAN;
+        end = Number(this.#end - base);
+        pass.moveTo(base);
+      }
+      const offset = this.#offsets[at] as number;
+      const isExpired = offset < pass.lowOf(at);
       if (
-        row === undefined ||
-        row.last < clampedOffset(row.base, filesEnd) ||
-        !this.#isVisible(device, row.base, row.last)
+        !isExpired &&
+        (offset > end || (this.#selection.hasDeletions && this.#mayBeDeleted(at, base + BigInt(offset))))
       )
-        left.push(device);
-      else {
-        taken.push({ device, row });
-        memory.add(device, row);
+        isLeft[at] = 1;
+      if (isExpired || isLeft[at] === 1) this.#versions[at] = NO_VERSION;
+      else if (version !== recent) {
+        recent = version;
+        versions.add(version);
       }
     }
-    const batches = new Map<ColumnBatch, Map<readonly ScannedSeries[], RunList>>();
-    for (const { device, row } of taken) {
-      const { batch, from, to } = memory.rowsOf(device, row);
-      const bySeries = batches.get(batch) ?? new Map<readonly ScannedSeries[], RunList>();
-      const runs = bySeries.get(device.series) ?? new RunList();
-      if (runs.ids.length === 0) batches.set(batch, bySeries.set(device.series, runs));
-      runs.add(device.at, from, to);
-    }
-    for (const [batch, bySeries] of batches)
-      for (const runs of bySeries.values()) this.#emit(scanBatch(batch, runs.finish()));
-    return left;
+    return versions;
   }
 
-  /** Uses only what is cached. The search for single points fills that cache. No other file has a row after `othersEnd`. */
-  fromPacks(devices: readonly CapturedDevice[], { file, rangeOf }: LatestFile, othersEnd: bigint): CapturedDevice[] {
-    const left: CapturedDevice[] = [];
-    const packs = new Map<Pack, PackView<CapturedDevice>[]>();
-    let pack: Pack | undefined;
-    let member = -1;
-    for (const device of devices) {
-      const start = device.inMemory.length === 0 ? rangeOf(device.position)?.start : undefined;
-      if (start !== pack?.start) pack = start === undefined ? undefined : file.cachedPack(start);
-      if (pack === undefined) {
-        left.push(device);
-        continue;
-      }
-      member = file.memberIn(pack, device.id, member + 1);
-      const last = pack.lastTimes[member] as number;
-      if (last <= clampedOffset(pack.base, othersEnd) || !this.#isVisible(device, pack.base, last)) {
-        left.push(device);
-        continue;
-      }
-      if (!packs.has(pack)) packs.set(pack, []);
-      const view = viewOf(packs.get(pack) as PackView<CapturedDevice>[], pack, member, device);
-      view.members.push(member);
-      view.plans.push(device);
-    }
-    for (const [one, views] of packs)
-      for (const view of views) {
-        const batch = lastRowsOf(file, one, view);
-        if (batch !== undefined) this.#emit(batch);
-        else for (const device of view.plans) left.push(device);
-      }
-    // The search for single points reads the indexes in the order of the files.
-    return left.sort((a, b) => a.position - b.position);
+  #mayBeDeleted(at: number, time: bigint): boolean {
+    return this.#selection.deletionsOf(at).some(({ from, to }) => from <= time && to >= time);
   }
-}
 
-/** The device's latest row in memory, if it is in a buffer and has all requested series. */
-function lastBufferedRow(device: CapturedDevice): BufferedRows | undefined {
-  const { inMemory, series } = device;
-  const newest = inMemory.at(-1);
-  if (!(newest instanceof BufferedRows) || series.length === 0) return undefined;
-  for (let i = 0; i < series.length; i++) if (columnOfSeries(newest, device.seriesId(i), i) < 0) return undefined;
-  const isLater = ({ base, last }: Source): boolean => (base === newest.base ? last > newest.last : base > newest.base);
-  return inMemory.length > 1 && inMemory.some(isLater) ? undefined : newest.lastRow();
-}
+  *readMemory(state: MemoryState): Steps {
+    const batcher = new RowBatcher(this.pass, state.logged, state.positions.length);
+    for (let buffer = 0; buffer < state.positions.length; ) {
+      buffer = this.#addRows(batcher, state, buffer);
+      yield* batcher.take();
+    }
+  }
 
-/** Undefined unless the last points are cached, have the requested types, and are all in their member's last row. */
-function lastRowsOf(file: DataFile, pack: Pack, view: PackView<CapturedDevice>): ScanBatch | undefined {
-  const lasts = file.cachedLasts(pack);
-  const columns = view.series.flatMap(({ type }, i) => {
-    const known = lasts[view.columns[i] as number];
-    return known !== undefined && known.times === undefined && known.values.type === storedType(type)
-      ? [known.values]
-      : [];
-  });
-  if (columns.length === 0 || columns.length < view.series.length) return undefined;
-  const runs = new RunList();
-  for (const [i, member] of view.members.entries()) runs.add((view.plans[i] as CapturedDevice).at, member, member + 1);
-  return scanBatch({ rows: pack.members, times: { base: pack.base, offsets: pack.lastTimes }, columns }, runs.finish());
+  /** Adds rows until the batch is full, and returns the next buffer. */
+  #addRows(batcher: RowBatcher, { version, logged, positions }: MemoryState, from: number): number {
+    let buffer = from;
+    for (; buffer < positions.length; buffer++) {
+      const at = positions[buffer] as number;
+      if (at < 0 || this.#versions[at] !== version) continue;
+      if (!batcher.hasRoomIn(this.#eras[at] as number)) break;
+      const address = this.#addresses[at] as number;
+      const page = pageOf(logged.pages, address);
+      const format = formatOf(logged.formats, page, startOf(address));
+      const offset = this.#offsets[at] as number;
+      if (!batcher.add(at, page, address, format, offset, this.#rowIds[at] as number, this.#needsAll[at] === 1))
+        this.isLeft[at] = 1;
+    }
+    return buffer;
+  }
+
+  readFile(layer: FileLayer, version: number): Steps {
+    const { isRead } = this.pass;
+    for (let at = 0; at < isRead.length; at++) isRead[at] = this.#versions[at] === version ? 1 : 0;
+    return layer.forEachEntry(this.pass, ({ packs }) =>
+      forEachView(
+        layer.file,
+        packs,
+        (pack) => this.#views.of(pack),
+        (rows, view) => this.#readView(layer, rows, view),
+      ),
+    );
+  }
+
+  *#readView({ file }: FileLayer, all: PackRows, view: PackView): Steps {
+    const { pass } = this;
+    const { base, starts, lastTimes, header } = all.pack;
+    const { count, ids, from: members } = view.members;
+    const rows = new Uint32Array(count);
+    const offsets = new Float64Array(count);
+    for (let i = 0; i < count; i++) {
+      rows[i] = (starts[(members[i] as number) + 1] as number) - 1;
+      offsets[i] = lastTimes[members[i] as number] as number;
+    }
+    const read = columnReaderOf(file, all, view, { from: 0, to: header.rows }, pass.beginSource());
+    const columns = view.shape.types.map((_, series) => read(series, rows));
+    const partial = columns.filter(({ present }) => present !== undefined);
+    const filled = filledRows(count, columns);
+    for (let i = 0; i < count; i++) {
+      const at = ids[i] as number;
+      const isTaken =
+        partial.length === 0 ||
+        (this.#needsAll[at] === 1 ? partial.every(({ present }) => hasBit(present, i)) : hasBit(filled, i));
+      if (isTaken) pass.runs.add(pass.idOf(at), i, i + 1);
+      else this.isLeft[at] = 1;
+    }
+    if (pass.runs.count > 0) yield scanBatch({ rows: count, times: { base, offsets }, columns }, pass.runs.finish());
+  }
 }

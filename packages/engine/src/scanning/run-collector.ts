@@ -16,22 +16,45 @@ import type { Runs, ScanBatch, ScannedSeries } from "../scans.ts";
 
 /** Each builder may grow to the size of all collected rows, so only a few keep their memory. */
 const REUSED_BUILDERS = 4;
+const MIN_RUNS = 16;
+const RUNS_GROWTH = 4;
 
-/** Builds the runs of one batch. */
-export class RunList {
-  readonly ids: number[] = [];
-  readonly from: number[] = [];
-  readonly to: number[] = [];
+/** Builds the runs of one batch. Its arrays are longer than `count`. */
+export class RunList implements Runs {
+  count = 0;
+  ids: Uint32Array = new Uint32Array(MIN_RUNS);
+  from: Uint32Array = new Uint32Array(MIN_RUNS);
+  to: Uint32Array = new Uint32Array(MIN_RUNS);
 
   add(id: number, from: number, to: number): void {
-    this.ids.push(id);
-    this.from.push(from);
-    this.to.push(to);
+    if (this.count === this.ids.length) this.#grow();
+    this.ids[this.count] = id;
+    this.from[this.count] = from;
+    this.to[this.count++] = to;
   }
 
+  #grow(): void {
+    const capacity = RUNS_GROWTH * this.count;
+    const all = new Uint32Array(3 * capacity);
+    all.set(this.ids);
+    all.set(this.from, capacity);
+    all.set(this.to, 2 * capacity);
+    this.ids = all.subarray(0, capacity);
+    this.from = all.subarray(capacity, 2 * capacity);
+    this.to = all.subarray(2 * capacity);
+  }
+
+  clear(): void {
+    this.count = 0;
+  }
+
+  /** The result is valid until the list is cleared. */
   finish(): Runs {
-    const { ids, from, to } = this;
-    return { count: ids.length, ids: new Uint32Array(ids), from: new Uint32Array(from), to: new Uint32Array(to) };
+    const { count, ids, from, to } = this;
+    // A view of a small array would move it off the heap, which costs more than a copy.
+    if (ids.length === MIN_RUNS)
+      return { count, ids: ids.slice(0, count), from: from.slice(0, count), to: to.slice(0, count) };
+    return { count, ids: ids.subarray(0, count), from: from.subarray(0, count), to: to.subarray(0, count) };
   }
 }
 
@@ -128,7 +151,7 @@ export class RunCollector {
   add(id: number, series: readonly ScannedSeries[], batch: ColumnBatch, from: number, to: number): void {
     const builder = this.#builderOf(series, (batch.times as TimeVector).base);
     const { runs, rows } = builder;
-    if (this.#isInOrder && runs.ids.at(-1) === id) runs.to[runs.to.length - 1] = rows + to - from;
+    if (this.#isInOrder && runs.ids[runs.count - 1] === id) runs.to[runs.count - 1] = rows + to - from;
     else runs.add(id, rows, rows + to - from);
     this.sizeBytes += builder.add(batch, from, to);
     this.#unsaved.add(builder);

@@ -2,6 +2,7 @@ import { assert, concatBytes, crc32c } from "@ringtide/common";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "../encoding/codes.ts";
 import type { Effort } from "../encoding/columns.ts";
 import { Source } from "../encoding/streams.ts";
+import { takeColumn } from "../rows.ts";
 import { type Column, type ColumnBatch, type DataType, malformed, type TimeVector } from "../types.ts";
 import { restoredEntry } from "./abridged-headers.ts";
 import { columnIn, encodeBlock, openHeader, timesIn } from "./block.ts";
@@ -258,16 +259,58 @@ export function blockOf(batch: ColumnBatch, newest = NEWEST_ENCODER_VERSION, eff
   return isKnown ? batch.bytes : encodeBlock(batch, newest, effort);
 }
 
-/** Returns one column. For an encoded block, only this column is decoded. */
+/** Returns a column: all its rows, or only these, which ascend. The latter must be in memory of their own. */
+export type ColumnReader = (column: number, rows?: Uint32Array) => Column;
+
+/** A batch that reads each column on first use. `columns` is a getter, so `{ ...batch }` does not copy it. */
+export class LazyBatch implements ColumnBatch {
+  readonly rows: number;
+  readonly times: TimeVector;
+  readonly types: readonly DataType[];
+  readonly #read: ColumnReader;
+  readonly #known: (Column | undefined)[] = [];
+  #columns: readonly Column[] | undefined;
+
+  constructor(times: TimeVector, types: readonly DataType[], read: ColumnReader) {
+    this.rows = times.offsets.length;
+    this.times = times;
+    this.types = types;
+    this.#read = read;
+  }
+
+  get columns(): readonly Column[] {
+    this.#columns ??= this.types.map((_, i) => this.column(i));
+    return this.#columns;
+  }
+
+  column(i: number): Column {
+    this.#known[i] ??= this.#read(i);
+    return this.#known[i];
+  }
+
+  take(i: number, rows: Uint32Array): Column {
+    const known = this.#known[i];
+    return known === undefined ? this.#read(i, rows) : takeColumn(known, rows);
+  }
+}
+
+/** Returns one column. For an encoded block or a lazy batch, only this column is decoded. */
 export function columnAt(batch: ColumnBatch, i: number): Column {
-  return batch instanceof BlockBatch ? batch.column(i) : (batch.columns[i] as Column);
+  return batch instanceof BlockBatch || batch instanceof LazyBatch ? batch.column(i) : (batch.columns[i] as Column);
+}
+
+/** Copies some rows of one column, which ascend. A lazy batch may not have to decode the others. */
+export function takeColumnAt(batch: ColumnBatch, i: number, rows: Uint32Array): Column {
+  return batch instanceof LazyBatch ? batch.take(i, rows) : takeColumn(columnAt(batch, i), rows);
 }
 
 export function typeAt(batch: ColumnBatch, i: number): DataType {
+  if (batch instanceof LazyBatch) return batch.types[i] as DataType;
   return batch instanceof BlockBatch ? batch.view.type(i) : (batch.columns[i] as Column).type;
 }
 
 export function columnCountOf(batch: ColumnBatch): number {
+  if (batch instanceof LazyBatch) return batch.types.length;
   return batch instanceof BlockBatch ? batch.view.columnCount : batch.columns.length;
 }
 
@@ -278,6 +321,7 @@ export function decodedBytesOfBlock(batch: ColumnBatch): number | undefined {
 
 /** True when some column has a value in every row. */
 export function hasFullColumn(batch: ColumnBatch): boolean {
+  if (batch instanceof LazyBatch) return batch.types.some((_, i) => batch.column(i).present === undefined);
   if (!(batch instanceof BlockBatch)) return batch.columns.some(({ present }) => present === undefined);
   const { view } = batch;
   for (let i = 0; i < view.columnCount; i++) if (view.count(i) === view.rows) return true;

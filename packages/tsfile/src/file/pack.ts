@@ -3,8 +3,10 @@ import { abridgedHeader } from "../block/abridged-headers.ts";
 import { columnIn, openHeader } from "../block/block.ts";
 import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
-import { allocateValues, valuesOver, widthOf } from "../columns.ts";
+import { decodeNarrow } from "../block/narrow-columns.ts";
+import { allocateValues, pooledValues, valuesOver, widthOf, wordsOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
+import { numbers } from "../loops.ts";
 import { rowNumbers, sliceColumn, takeColumn } from "../rows.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
@@ -12,6 +14,7 @@ import {
   type ColumnBatch,
   type ColumnValues,
   DataType,
+  hasBytes,
   isBytesType,
   MAX_BLOCK_ROWS,
   malformed,
@@ -62,6 +65,9 @@ export class Pack {
   /** Offsets from `base`. */
   readonly firstTimes: Float64Array;
   readonly lastTimes: Float64Array;
+  /** The least and the greatest of those. */
+  readonly firstTime: number;
+  readonly lastTime: number;
   /** True if the times of every member are evenly spaced, so that the table determines them. */
   readonly hasRegularTimes: boolean;
   /** The position of the index entry in the file. It identifies the pack. */
@@ -71,6 +77,8 @@ export class Pack {
   readonly header: BlockHeader;
   /** Approximate memory. */
   readonly sizeBytes: number;
+  /** The first series of each member. Undefined unless the ids of the others are equally far from it in all members. */
+  readonly firstSeriesIds: Uint32Array | undefined;
   readonly #series: readonly SeriesColumn[];
 
   /** `entry` must have passed its checksum, and is not kept. Throws DISK_CORRUPT if it is not a valid pack. */
@@ -100,6 +108,8 @@ export class Pack {
     this.starts = startsOf(unsigned(table.column(1)), header.rows);
     this.firstTimes = table.column(2).values as Float64Array;
     this.lastTimes = lastTimesOf(this.firstTimes, table.column(3).values as Float64Array, this.starts);
+    this.firstTime = this.firstTimes.reduce((least, time) => Math.min(least, time));
+    this.lastTime = this.lastTimes.reduce((greatest, time) => Math.max(greatest, time));
     this.hasRegularTimes = isZero(header, 0);
     const series: SeriesColumn[] = [];
     for (let c = TABLE_TYPES.length; c < table.columnCount; c++) {
@@ -110,6 +120,7 @@ export class Pack {
     }
     this.#series = series;
     const lists = new Set(series.map(({ ids }) => ids)).size;
+    this.firstSeriesIds = lists === 1 ? series[0]?.ids : undefined;
     this.sizeBytes = PACK_BYTES + COLUMN_BYTES * series.length + headerBytes.length + this.members * (24 + 4 * lists);
   }
 
@@ -222,6 +233,18 @@ function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnVa
   return valuesOver(type, scratch.buffer, rows);
 }
 
+function takeIntegers(rows: Uint32Array, words: Int32Array): void {
+  for (let i = 0; i < rows.length; i++) {
+    const value = numbers[rows[i] as number] as number;
+    words[2 * i] = value;
+    words[2 * i + 1] = value >> 31;
+  }
+}
+
+function takeQuotients(rows: Uint32Array, power: number, out: { [row: number]: number }): void {
+  for (let i = 0; i < rows.length; i++) out[i] = (numbers[rows[i] as number] as number) / power;
+}
+
 /**
  * The rows of a pack. Each column is verified and decoded on first use, and then stays in memory. Throws DISK_CORRUPT
  * for a damaged column; the others stay readable.
@@ -299,6 +322,18 @@ export class PackRows {
       if (range !== undefined) return range;
     }
     return takeColumn(this.borrowColumn(column), rowNumbers(from, to));
+  }
+
+  /** Some rows of a column, which ascend, in memory of their own. It keeps nothing, and stops after the last of them. */
+  take(column: number, rows: Uint32Array): Column {
+    const { header } = this.pack;
+    const end = (rows.at(-1) ?? 0) + 1;
+    const power = this.#read(column + 1, (source) => decodeNarrow(source, header, column + 1, end));
+    if (power === undefined) return takeColumn(this.borrowColumn(column), rows);
+    const taken = pooledValues(header.type(column + 1), rows.length);
+    if (taken.type === DataType.INT64) takeIntegers(rows, wordsOf(taken.values));
+    else if (!hasBytes(taken)) takeQuotients(rows, power, taken.values);
+    return { type: taken.type, values: taken.values, present: undefined } as Column;
   }
 
   /** The rows [from, to) of a column, for a scan. It keeps nothing, and may return memory from `allocate`. */

@@ -11,7 +11,8 @@ import {
   type ReadableReplica,
   requiredOf,
 } from "../../scanning/device-queue.ts";
-import { hasManyRowsInMemory, MAX_INDEX_BYTES } from "../../scanning/fleet-scan.ts";
+import { MAX_INDEX_BYTES } from "../../scanning/file-layer.ts";
+import { hasMuchInMemory } from "../../scanning/fleet-scan.ts";
 import { IndexLocations } from "../../scanning/index-locations.ts";
 import { MemoryRows } from "../../scanning/memory-rows.ts";
 import type { ScanCosts, ScanPart, ScanRequest } from "../../scans.ts";
@@ -277,7 +278,7 @@ function takeStep(queue: DeviceQueue, end: number, memory: MemoryRows, range: Ti
   while ((queue.position < end && !memory.isFull) || queue.repeatsDevice) {
     const device = queue.take();
     devices.push(device);
-    if (device.inMemory.length === 0 || hasManyRowsInMemory(device)) continue;
+    if (device.inMemory.length === 0 || hasMuchInMemory(device)) continue;
     device.inMemory = device.inMemory.filter((source) => isNeeded(source, device, range));
     for (const source of device.inMemory) memory.add(device, source);
   }
@@ -286,7 +287,7 @@ function takeStep(queue: DeviceQueue, end: number, memory: MemoryRows, range: Ti
 
 /** The entries of packs in many files may add up to a large index too, so this looks at single files. */
 function isLarge(device: CapturedDevice, ranges: readonly (Range | undefined)[]): boolean {
-  return hasManyRowsInMemory(device) || ranges.some((index) => index !== undefined && index.length > MAX_INDEX_BYTES);
+  return hasMuchInMemory(device) || ranges.some((index) => index !== undefined && index.length > MAX_INDEX_BYTES);
 }
 
 function addDevice(

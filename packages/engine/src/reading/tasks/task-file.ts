@@ -1,4 +1,4 @@
-import { asRingtideError, RingtideError, type SharedFile } from "@ringtide/common";
+import { asRingtideError, type Pacer, RingtideError, type SharedFile } from "@ringtide/common";
 import {
   type ColumnBatch,
   DeviceIndex,
@@ -12,7 +12,9 @@ import {
   readIndex,
   readInto,
 } from "@ringtide/tsfile";
+import { type EntryPlace, entryPlaces } from "../../files/entry-places.ts";
 import { type FileBlocks, type FileSource, memberBlocks, OwnBlocks } from "../../files/file-blocks.ts";
+import type { TimeRange } from "../../reads.ts";
 import type { ScannedFile } from "../../scanning/scanned-file.ts";
 import type { TaskData } from "../../scans.ts";
 import { memberIn, PackMember } from "../../sources/pack-member.ts";
@@ -26,14 +28,20 @@ export class TaskFile implements ScannedFile, SourcePlace {
   readonly record: { readonly index: number };
   readonly name: string;
   readonly path: string;
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
   readonly isDamaged = false;
+  /** The place of each device's index. */
+  readonly ranges = new Map<number, Range>();
   readonly #file: SharedFile;
   readonly #packs = new Map<number, Pack>();
 
-  constructor({ index, name, path }: TaskData["files"][number], file: SharedFile) {
+  constructor({ index, name, path, minTime, maxTime }: TaskData["files"][number], file: SharedFile) {
     this.record = { index };
     this.name = name;
     this.path = path;
+    this.minTime = minTime;
+    this.maxTime = maxTime;
     this.#file = file;
   }
 
@@ -43,6 +51,14 @@ export class TaskFile implements ScannedFile, SourcePlace {
     if (known.code !== "DISK_CORRUPT" && known.code !== "BLOCK_MALFORMED") return known;
     return new RingtideError("DISK_CORRUPT", known.message, { details: { ...known.details, path: this.path } });
   };
+
+  mayHaveTimes({ from, to }: TimeRange): boolean {
+    return this.minTime <= to && this.maxTime >= from;
+  }
+
+  entriesOf(deviceIds: Uint32Array, pacer: Pacer): Promise<readonly EntryPlace[]> {
+    return entryPlaces({ indexOf: (deviceId) => this.ranges.get(deviceId) }, deviceIds, pacer);
+  }
 
   readInto(offset: number, into: Uint8Array): Promise<void> {
     return readInto(this.#file, this.path, offset, into);
@@ -81,8 +97,10 @@ export class TaskFile implements ScannedFile, SourcePlace {
   }
 
   /** Reads the index of a device that is too large for a scan by file. */
-  async blocksAt(deviceId: number, range: Range): Promise<FileBlocks> {
+  async blocksOf(deviceId: number): Promise<FileBlocks | undefined> {
     const { path, record } = this;
+    const range = this.ranges.get(deviceId);
+    if (range === undefined) return undefined;
     let pack = this.cachedPack(range.start);
     if (pack === undefined) {
       const bytes = await readIndex(this.#file, path, range);

@@ -1,15 +1,17 @@
 import { assert, ByteReader, type Pacer, type SharedFile } from "@ringtide/common";
-import { type ColumnBatch, openBlock, type Range } from "@ringtide/tsfile";
+import { type ColumnBatch, openBlock } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../../api.ts";
 import { type FileBlocks, memberBlocks } from "../../files/file-blocks.ts";
 import { CapturedDevice } from "../../scanning/device-queue.ts";
-import { FleetScan } from "../../scanning/fleet-scan.ts";
+import { SLICE_DEVICES, scanSlice } from "../../scanning/fleet-scan.ts";
+import { runSteps } from "../../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest, TaskCounts, TaskData } from "../../scans.ts";
 import { DecodedSource } from "../../sources/decoded-source.ts";
 import { blockSource, type Deletion, type Source } from "../../sources/source.ts";
 import { decodeDeletion } from "../../store/records.ts";
 import { scanOneDevice } from "../device-scan.ts";
 import type { IndexedFile } from "../eras.ts";
+import { scanTools } from "../scan.ts";
 import { TaskFile } from "./task-file.ts";
 import { Tag } from "./task-writer.ts";
 
@@ -20,8 +22,6 @@ interface SentDevice {
   readonly ids: Uint32Array;
   readonly deletions: Deletion[];
   floor: bigint | undefined;
-  /** By file. */
-  readonly ranges: (Range | undefined)[];
   /** The blocks in files, and what came before the last of them. */
   readonly inFiles: FileBlocks[];
   inMemory: Source[];
@@ -64,15 +64,11 @@ export class TaskReader {
       for (const [at, device] of sent.entries()) yield* scanAlone(capturedOf(device, request, at));
       return;
     }
-    const fleet = new FleetScan(request, this.#pacer);
-    for (let at = 0; at < sent.length; ) {
-      fleet.beginRound(this.#files);
-      for (; at < sent.length && !fleet.isFull; at++) {
-        const device = sent[at] as SentDevice;
-        fleet.add(capturedOf(device, request, at), device.ranges);
-      }
-      yield* fleet.read();
-      for (const device of fleet.largeDevices) yield* scanAlone(device);
+    const tools = scanTools(limits, this.#pacer);
+    for (let first = 0; first < sent.length; first += SLICE_DEVICES) {
+      const slice = sent.slice(first, first + SLICE_DEVICES).map((device, i) => capturedOf(device, request, first + i));
+      const files = this.#files.filter((file) => file.mayHaveTimes(request.range));
+      yield* runSteps(scanSlice(slice, files, request, tools), this.#pacer, request.signal);
     }
   }
 
@@ -82,13 +78,9 @@ export class TaskReader {
     return this.#sent[position] as SentDevice;
   }
 
-  #filesOf({ id, ranges, inFiles }: SentDevice): IndexedFile[] {
-    if (inFiles.length > 0)
-      return inFiles.map((blocks) => ({ mayHaveTimes: () => true, blocksOf: async () => blocks }));
-    return this.#files.flatMap((file, at) => {
-      const range = ranges[at];
-      return range === undefined ? [] : [{ mayHaveTimes: () => true, blocksOf: () => file.blocksAt(id, range) }];
-    });
+  #filesOf({ inFiles }: SentDevice): readonly IndexedFile[] {
+    if (this.#data.order === "file") return this.#files;
+    return inFiles.map((blocks) => ({ mayHaveTimes: () => true, blocksOf: async () => blocks }));
   }
 
   #nextDevice(): SentDevice {
@@ -96,10 +88,14 @@ export class TaskReader {
     const ids = new Uint32Array(1 + reader.u32());
     for (let i = 0; i < ids.length; i++) ids[i] = reader.u32();
     const id = ids[0] as number;
-    const device: SentDevice = { id, ids, deletions: [], floor: undefined, ranges: [], inFiles: [], inMemory: [] };
+    const device: SentDevice = { id, ids, deletions: [], floor: undefined, inFiles: [], inMemory: [] };
     for (let tag = reader.u8(); tag !== Tag.END; tag = reader.u8()) {
       if (tag === Tag.INDEX_RANGE)
-        device.ranges[reader.u32()] = { start: reader.f64(), length: reader.u32(), crc: reader.u32() };
+        (this.#files[reader.u32()] as TaskFile).ranges.set(id, {
+          start: reader.f64(),
+          length: reader.u32(),
+          crc: reader.u32(),
+        });
       else if (tag === Tag.ROWS) device.inMemory.push(this.#nextRows(ids));
       else if (tag === Tag.BLOCK) device.inMemory.push(this.#nextBlock());
       else if (tag === Tag.FLOOR) device.floor = reader.i64();
@@ -148,7 +144,7 @@ function capturedOf(
   { seriesOf, range }: DevicesRequest,
   at: number,
 ): CapturedDevice {
-  const device = new CapturedDevice(at, seriesOf(at), ids, 0);
+  const device = new CapturedDevice(at, seriesOf(at), ids);
   assert(ids.length === 1 + device.series.length, "a task reads the series for which it was planned");
   device.inMemory = inMemory;
   device.deletions = deletions;

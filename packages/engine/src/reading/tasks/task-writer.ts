@@ -151,7 +151,13 @@ export class TaskWriter implements ScanTask {
   async run<T>(work: (data: TaskData, files: readonly SharedFile[]) => Promise<T>): Promise<T> {
     const files = Array.from(this.#files.keys());
     const data = {
-      files: files.map(({ record, name, path }) => ({ index: record.index, name, path })),
+      files: files.map(({ record, name, path, minTime, maxTime }) => ({
+        index: record.index,
+        name,
+        path,
+        minTime,
+        maxTime,
+      })),
       bytes: this.#writer.finish() as Uint8Array<ArrayBuffer>,
       batches: Array.from(this.#groups.values(), ({ joined, recent }) =>
         concatBatches([...joined, ...recent.map(sliceOf)]),
