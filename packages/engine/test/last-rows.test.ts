@@ -89,11 +89,11 @@ describe.each(["memory", "a pack"])("last rows in %s", (place) => {
     expect(await compare(host)).toBe(DEVICES.length - 1);
   });
 
-  it("are not taken if an older file has a later row", async () => {
+  it("come from an older file if that has a later row", async () => {
     const host = await fleet();
     await host.flushMemtable();
     for (const device of DEVICES) writeRow(host, device, device === FIRST ? 15 : 30);
     if (place !== "memory") await host.flushMemtable();
-    expect(await compare(host)).toBe(DEVICES.length - 1);
+    expect(await compare(host)).toBe(DEVICES.length);
   });
 });

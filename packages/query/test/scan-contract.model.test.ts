@@ -69,7 +69,7 @@ class Fleet {
     const dice = this.#dice;
     const nulls = dice.pick([0, 0, 0.4]);
     const lateShare = dice.pick([0, 0, 0.2]);
-    const usesRows = dice.chance(0.5);
+    const usesRows = dice.chance(0.7);
     for (const [at, device] of this.devices.entries()) {
       const end = this.#ends.get(device) ?? (at % 4 === 3 ? -12 : 0);
       const start = dice.chance(lateShare) ? end - 1 - dice.below(20) : end;
@@ -79,8 +79,9 @@ class Fleet {
         .filter((time) => time < 0 === start < 0);
       this.#ends.set(device, Math.max(end, start + 2 * rows));
       const series = at % 5 === 4 ? dice.shuffled(SERIES).slice(1) : SERIES;
+      const seriesOfRow = () => (dice.chance(nulls) ? series.toSpliced(dice.below(series.length), 1) : series);
       if (usesRows && rows < 100)
-        for (const time of dice.shuffled(times)) this.#insertRow(device, series, BigInt(time));
+        for (const time of dice.shuffled(times)) this.#insertRow(device, seriesOfRow(), BigInt(time));
       else if (times.length > 0) this.#insertBlock(device, series, times.map(BigInt), nulls);
       if (dice.chance(0.05))
         this.#delete(`${device}.${dice.pick(series).measurement}`, BigInt(end - 5), BigInt(end + 9));
@@ -151,7 +152,7 @@ function randomRequest(dice: Dice, all: readonly string[]): ScanRequest {
   const some = upTo(dice.pick([1, 1, 3, 12])).map(() =>
     dice.pick([...all.slice(0, dice.pick([3, 99])), "root.f.none"]),
   );
-  const devices = dice.chance(0.5) ? some : [...all, ...some];
+  const devices = dice.pick([some, [...all, ...some], all, dice.shuffled(all).slice(3)]);
   const kinds = upTo(dice.pick([1, 3])).map(() =>
     upTo(1 + dice.below(5)).map(() => dice.pick<ScannedSeries>(dice.chance(0.1) ? MISSING : SERIES)),
   );
@@ -168,13 +169,15 @@ function randomRequest(dice: Dice, all: readonly string[]): ScanRequest {
     floors: Array.from(floors, ([device, from]) => ({ path: `${device}!`, from })),
     signal,
   };
-  if (dice.chance(0.6))
+  if (dice.chance(0.3)) return { ...request, isUnordered: true };
+  if (dice.chance(0.5))
     return { ...request, descending: dice.chance(0.4), maxRows: dice.pick([undefined, undefined, 1, 7]) };
   const isOneWindow = dice.chance(0.5);
   const refused = dice.pick([-1, -1, 0]);
   const takesSpan = (_: bigint, first: number, last: number) =>
     isOneWindow || Math.floor(first / 32) === Math.floor(last / 32);
-  return { ...request, statistics: { isOneWindow, takesSeries: (_, at) => at !== refused, takesSpan } };
+  const isUnordered = dice.chance(0.7);
+  return { ...request, isUnordered, statistics: { isOneWindow, takesSeries: (_, at) => at !== refused, takesSpan } };
 }
 
 /** Collects the output of scans, and checks the shape of each batch. */
@@ -222,6 +225,10 @@ class Result {
       assert(seriesOf(device) === kind, "the devices of a batch have the same series");
       assert((runs.to[run - 1] ?? 0) <= from && from < to && to <= rows, "runs ascend and are not empty");
       for (let row = from; row < to; row++) {
+        assert(
+          row === from || this.#request.descending === true || timeAt(times, row) > timeAt(times, row - 1),
+          "a run ascends",
+        );
         const values = columns.map((column) => valueAt(column, row));
         assert(
           values.some((value) => value !== null),
@@ -234,7 +241,8 @@ class Result {
   }
 
   check(expected: readonly Point[][][], name: string): void {
-    const { descending = false, maxRows, statistics: use } = this.#request;
+    const { descending = false, isUnordered, maxRows, statistics: use } = this.#request;
+    if (isUnordered === true) for (const points of this.#points.flat()) points.sort((a, b) => Number(a.time - b.time));
     const left = expected.map((all) => all.map((points) => (descending ? points.toReversed() : points.slice())));
     for (const { device, series, base, statistics } of this.#entries) {
       const { firstTime, lastTime, count, first, last } = statistics;
@@ -278,6 +286,37 @@ async function checkReader(reader: EngineReader, fleet: Fleet, request: ScanRequ
       { point: (device, series, time, value) => lasts[device]?.[series]?.push({ time, value }) },
     );
     expect(lasts).toEqual(expected);
+  }
+  await checkLastRows(reader, request, expected);
+}
+
+/** With `takesPartialRows`, a row has only those last points that are as late as any other. */
+async function checkLastRows(
+  reader: EngineReader,
+  request: ScanRequest,
+  expected: readonly Point[][][],
+): Promise<void> {
+  const devices = [...request.devices, ...upTo(CACHED_LAST_DEVICES).map(() => "root.f.none")] as string[];
+  for (const takesPartialRows of [false, true]) {
+    const lasts = expected.map((all) => all.map((): Point[] => []));
+    const wanted = [...expected];
+    const point = (device: number, series: number, time: bigint, value: Value) =>
+      lasts[device]?.[series]?.push({ time, value });
+    const rows = ({ runs, times, columns }: ScanBatch): void => {
+      for (const [run, device] of runs.ids.entries()) {
+        const row = runs.from[run] as number;
+        const time = timeAt(times, row);
+        assert(time <= request.range.to, "the row is in the range");
+        for (const [series, column] of columns.entries()) {
+          const value = valueAt(column, row);
+          if (value !== null) point(device, series, time, value);
+        }
+        if (takesPartialRows)
+          wanted[device] = (expected[device] ?? []).map((points) => points.filter((one) => one.time >= time));
+      }
+    };
+    await reader.last({ ...request, devices }, { point, rows, takesPartialRows });
+    expect(lasts).toEqual(wanted);
   }
 }
 

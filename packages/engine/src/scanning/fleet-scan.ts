@@ -112,7 +112,7 @@ class Merger {
   readonly #selection: Selection;
   readonly #request: ScanRequest;
   readonly #layers: readonly Layer[];
-  readonly #collector = new RunCollector({ isInOrder: false });
+  readonly #collector = new RunCollector();
   readonly #buffer = new DecodeBuffer();
   readonly #maxDeviceBytes: number;
   /** The position in the selection of each position in the request. */

@@ -77,6 +77,8 @@ class BatchBuilder {
   readonly base: bigint;
   readonly runs = new RunList();
   rows = 0;
+  /** The time of the row that was added last. */
+  lastTime = 0;
   readonly #times: GrowingColumn;
   readonly #columns: readonly GrowingColumn[];
   #pending: PendingRows | undefined;
@@ -138,20 +140,17 @@ export class RunCollector {
   #builders = new Map<readonly ScannedSeries[], BatchBuilder[]>();
   /** The builders of the last `take`. */
   #previous: ReadonlyMap<readonly ScannedSeries[], BatchBuilder[]> | undefined;
-  readonly #isInOrder: boolean;
   /** The builders that have pending rows. */
   readonly #unsaved = new Set<BatchBuilder>();
 
-  /** If each device's rows are added in time order, its consecutive runs become one. */
-  constructor({ isInOrder }: { readonly isInOrder: boolean }) {
-    this.#isInOrder = isInOrder;
-  }
-
   /** The rows must stay unchanged until `copyPending` is called, or the result of `take` has been used. */
   add(id: number, series: readonly ScannedSeries[], batch: ColumnBatch, from: number, to: number): void {
-    const builder = this.#builderOf(series, (batch.times as TimeVector).base);
+    const { base, offsets } = batch.times as TimeVector;
+    const builder = this.#builderOf(series, base);
     const { runs, rows } = builder;
-    if (this.#isInOrder && runs.ids[runs.count - 1] === id) runs.to[runs.count - 1] = rows + to - from;
+    const continuesRun = runs.ids[runs.count - 1] === id && (offsets[from] as number) > builder.lastTime;
+    builder.lastTime = offsets[to - 1] as number;
+    if (continuesRun) runs.to[runs.count - 1] = rows + to - from;
     else runs.add(id, rows, rows + to - from);
     this.sizeBytes += builder.add(batch, from, to);
     this.#unsaved.add(builder);

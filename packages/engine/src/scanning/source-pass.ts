@@ -123,7 +123,7 @@ export class SourcePass {
   #lows: readonly number[] = [];
   #base: bigint | undefined;
   readonly #buffer = new DecodeBuffer();
-  readonly #collector = new RunCollector({ isInOrder: true });
+  readonly #collector = new RunCollector();
   #statistics: StatisticsEntry[] = [];
   readonly #remainingRows: Float64Array | undefined;
 

@@ -49,6 +49,8 @@ export interface Accumulator {
   update(rows: InputRows): void;
   /** The statistics describe at least one point. */
   updateFromStatistics?(cell: number, base: bigint, statistics: ColumnStatistics): void;
+  /** True if no points within these statistics can change the cell. */
+  ignores?(cell: number, statistics: ColumnStatistics): boolean;
   state?(cells: Uint32Array): CellStates;
   merge?(state: CellStates, cells: Uint32Array): void;
   /** Makes the cells empty again. */

@@ -69,6 +69,16 @@ export class Accumulators {
     return !this.#combinesColumns && own.every((accumulator) => accumulator.updateFromStatistics !== undefined);
   }
 
+  /** True if `ignores` can be true for all inputs. */
+  get mayIgnoreRows(): boolean {
+    return !this.#combinesColumns && this.#all.every((accumulator) => accumulator.ignores !== undefined);
+  }
+
+  /** True if no points of the input within these statistics can change the cell. Requires `mayIgnoreRows`. */
+  ignores(input: number, cell: number, statistics: ColumnStatistics): boolean {
+    return (this.#ofColumn[input]?.all ?? []).every((accumulator) => accumulator.ignores?.(cell, statistics) === true);
+  }
+
   /** True if a call needs the first or the last value of statistics. */
   get keepsValues(): boolean {
     return this.#all.some(({ keepsValues }) => keepsValues === true);

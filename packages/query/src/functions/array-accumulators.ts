@@ -313,6 +313,16 @@ export class Extreme extends ArrayAccumulator {
         this.#offer(cells[i] as number, numbers[at + VALUE] as number, numbers[at + REMAINDER] as number);
   }
 
+  /** Equal doubles may still be different zeros, or different integers beyond 2^53. An empty cell must get its row. */
+  ignores(cell: number, { count, min, max }: ColumnStatistics): boolean {
+    const at = cell * VALUE_WIDTH;
+    if (this.numbers[at + IS_SET] !== 1) return false;
+    if (count === 0) return true;
+    const bound = this.#sign * Number(this.#sign > 0 ? max : min);
+    const own = this.numbers[at + VALUE] as number;
+    return bound < own || (bound === own && own !== 0 && Math.abs(own) <= Number.MAX_SAFE_INTEGER);
+  }
+
   #offer(cell: number, value: number, remainder: number): void {
     const { numbers } = this;
     const at = cell * VALUE_WIDTH;

@@ -6,7 +6,7 @@ import type { Runs } from "@ringtide/engine";
 import { type Column, type ColumnStatistics, lowerBound, type TimeVector } from "@ringtide/tsfile";
 import type { AccumulatorState, Accumulators } from "../functions/accumulators.ts";
 import type { Work } from "../work.ts";
-import type { WindowGrid } from "./window-grid.ts";
+import type { EraWindows, WindowGrid } from "./window-grid.ts";
 
 /** Rows count only in the windows [from, to), and only for the partitions below `endPartition`. */
 export interface CellBounds {
@@ -35,6 +35,12 @@ const PAGE_CELLS = 16;
 const PAGE_BYTES = 1024;
 /** The memory of a page's entry in the map. */
 const PAGE_ENTRY_BYTES = 48;
+
+/** The page that each partition used last is remembered in a slot: the partition plus 1, the first window, and the cell. */
+const SLOT_FIELDS = 3;
+const MIN_SLOTS = 1;
+const MAX_SLOTS = 2 ** 18;
+const SLOT_GROWTH = 4;
 
 /** A step of an update ends after this many runs, or when it has done the work of this many values. */
 const STEP_RUNS = 4096;
@@ -66,6 +72,8 @@ export class Aggregation<Store extends CellStore = Accumulators> {
   onNewCell: ((cell: number, partition: number, window: number) => void) | undefined;
   /** A caller with little memory can shorten the steps of `update`. */
   stepValues = STEP_VALUES;
+  /** Allows neighboring runs of one cell to become one, if their times do not descend. They may be of several series. */
+  joinsRuns = false;
   readonly #grid: WindowGrid;
   readonly #pageCells: number;
   /** Pages start at this window, and at multiples of `#pageCells` after it. */
@@ -76,10 +84,11 @@ export class Aggregation<Store extends CellStore = Accumulators> {
   #bounds: CellBounds;
   #nextCell = EMPTY_CELL + 1;
   #isFilled = new Uint8Array(0);
-  /** The page that was used last. */
-  #recentPartition = -1;
-  #recentWindow = 0;
-  #recentCell = EMPTY_CELL;
+  /** A scan by source goes through all partitions again and again, and the map would then cost more than their rows. */
+  #slots = new Float64Array(SLOT_FIELDS * MIN_SLOTS);
+  #slotMask = MIN_SLOTS - 1;
+  /** The times of the current era that are in one window, and in no other. */
+  readonly #span = { from: 0, to: -1, window: 0 };
 
   constructor(accumulators: Store, grid: WindowGrid, bounds?: CellBounds) {
     this.accumulators = accumulators;
@@ -127,7 +136,15 @@ export class Aggregation<Store extends CellStore = Accumulators> {
 
   /** Returns the cell to pass to `Accumulators.finish`, also for a window without rows. */
   cellOf(partition: number, window: number): number {
-    return this.#findPage(partition, window) ? this.#recentCell + window - this.#recentWindow : EMPTY_CELL;
+    const slot = SLOT_FIELDS * (partition & this.#slotMask);
+    const at = window - (this.#slots[slot + 1] as number);
+    if (this.#slots[slot] === partition + 1 && at >= 0 && at < this.#pageCells)
+      return (this.#slots[slot + 2] as number) + at;
+    const first = this.#pageStartOf(window);
+    const cell = this.#pages.get(partition * this.#grid.count + first);
+    if (cell === undefined) return EMPTY_CELL;
+    this.#remember(partition, first, cell);
+    return cell + window - first;
   }
 
   filledCells(): FilledCells {
@@ -188,7 +205,7 @@ export class Aggregation<Store extends CellStore = Accumulators> {
       this.#freePages.push(first);
     }
     for (const cell of released) this.#isFilled[cell] = 0;
-    this.#recentPartition = -1;
+    this.#slots.fill(0);
     this.accumulators.release(new Uint32Array(released));
   }
 
@@ -204,7 +221,11 @@ export class Aggregation<Store extends CellStore = Accumulators> {
     const endWindow = Math.min(to, windows.end);
     let rows = 0;
     CELL_RUNS.count = 0;
+    this.#span.to = -1;
     for (; cursor.run < runs.count; cursor.run++, cursor.row = 0, cursor.window = 0) {
+      if (cursor.row === 0 && cursor.window === 0 && this.#span.to >= 0)
+        rows += this.#addWithinSpan(offsets, runs, cursor, maxRows - rows);
+      if (cursor.run === runs.count) return;
       const partition = runs.ids[cursor.run] as number;
       if (partition >= endPartition) continue;
       const end = runs.to[cursor.run] as number;
@@ -230,31 +251,84 @@ export class Aggregation<Store extends CellStore = Accumulators> {
         CELL_RUNS.from[at] = row;
         CELL_RUNS.to[at] = next;
         rows += RUN_VALUES + next - row;
+        if (next - row === end - (runs.from[cursor.run] as number))
+          this.#setSpan(windows, window - 1, offsets[row] as number);
       }
     }
   }
 
+  /** Remembers a window that had a whole run, which began at `time`, unless it overlaps its neighbors. */
+  #setSpan(windows: EraWindows, window: number, time: number): void {
+    const span = this.#span;
+    if (span.window === window && time >= span.from && time <= span.to) return;
+    span.window = window;
+    span.from = Math.max(0, windows.first(window));
+    span.to = windows.last(window);
+    if (windows.firstEndingFrom(span.from) !== window || windows.firstStartingAfter(span.to) !== window + 1)
+      span.to = -1;
+  }
+
+  /** Adds runs from the cursor on while they are within the span, as most short ones are. Returns their work in rows. */
+  #addWithinSpan(offsets: Float64Array, { count, ids, from, to }: Runs, cursor: Cursor, maxRows: number): number {
+    const { from: earliest, to: latest, window } = this.#span;
+    const { endPartition } = this.#bounds;
+    const { ids: cells, from: starts, to: ends } = CELL_RUNS;
+    let { run } = cursor;
+    let added = CELL_RUNS.count;
+    let rows = 0;
+    for (; run < count && added < STEP_RUNS && rows <= maxRows; run++) {
+      const partition = ids[run] as number;
+      if (partition >= endPartition) continue;
+      const first = from[run] as number;
+      const end = to[run] as number;
+      const time = offsets[first] as number;
+      if (time < earliest || (offsets[end - 1] as number) > latest) break;
+      const cell = this.#fill(partition, window);
+      const follows = this.joinsRuns && added > 0 && cells[added - 1] === cell && ends[added - 1] === first;
+      if (!follows || time < (offsets[first - 1] as number)) {
+        cells[added] = cell;
+        starts[added++] = first;
+        rows += RUN_VALUES;
+      }
+      ends[added - 1] = end;
+      rows += end - first;
+    }
+    cursor.run = run;
+    CELL_RUNS.count = added;
+    return rows;
+  }
+
   /** Returns the cell for new rows, and allocates its page if necessary. */
   #fill(partition: number, window: number): number {
-    if (!this.#findPage(partition, window)) {
-      this.#recentCell = this.#freePages.pop() ?? this.#appendPage();
-      this.#pages.set(partition * this.#grid.count + this.#recentWindow, this.#recentCell);
-    }
-    const cell = this.#recentCell + window - this.#recentWindow;
+    const cell = this.cellOf(partition, window) || this.#addPage(partition, window);
     if (this.#isFilled[cell] === 0) this.onNewCell?.(cell, partition, window);
     this.#isFilled[cell] = 1;
     return cell;
   }
 
-  /** Makes the cell's page the recent one. Returns false if it is not allocated. */
-  #findPage(partition: number, window: number): boolean {
-    const at = window - this.#recentWindow;
-    if (partition !== this.#recentPartition || at < 0 || at >= this.#pageCells) {
-      this.#recentPartition = partition;
-      this.#recentWindow = window - ((window - this.#firstWindow) % this.#pageCells);
-      this.#recentCell = this.#pages.get(partition * this.#grid.count + this.#recentWindow) ?? EMPTY_CELL;
+  #pageStartOf(window: number): number {
+    return window - ((window - this.#firstWindow) % this.#pageCells);
+  }
+
+  /** Returns the cell of the window. */
+  #addPage(partition: number, window: number): number {
+    const first = this.#pageStartOf(window);
+    const cell = this.#freePages.pop() ?? this.#appendPage();
+    this.#pages.set(partition * this.#grid.count + first, cell);
+    const slots = this.#slotMask + 1;
+    if (partition >= slots && this.#pages.size > slots / 2 && slots < MAX_SLOTS) {
+      this.#slots = new Float64Array(SLOT_FIELDS * SLOT_GROWTH * slots);
+      this.#slotMask = SLOT_GROWTH * slots - 1;
     }
-    return this.#recentCell !== EMPTY_CELL;
+    this.#remember(partition, first, cell);
+    return cell + window - first;
+  }
+
+  #remember(partition: number, firstWindow: number, cell: number): void {
+    const slot = SLOT_FIELDS * (partition & this.#slotMask);
+    this.#slots[slot] = partition + 1;
+    this.#slots[slot + 1] = firstWindow;
+    this.#slots[slot + 2] = cell;
   }
 
   #appendPage(): number {

@@ -25,7 +25,7 @@ export interface WindowGrid {
  * The windows that overlap one era. They keep their numbers, and times are offsets in the era, so that no bigint is
  * needed. A time outside the era may be rounded, but remains outside.
  */
-interface EraWindows {
+export interface EraWindows {
   /** The window after the last one. */
   readonly end: number;
   first(window: number): number;

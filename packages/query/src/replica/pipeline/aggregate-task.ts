@@ -21,6 +21,7 @@ export interface AggregateInput {
   /** For each device, the position of its shape, and its partition. */
   readonly shapeOf: Uint32Array;
   readonly partitionOf: Uint32Array;
+  readonly partitions: number;
   /** Set for held values. */
   readonly surroundings: Surroundings | undefined;
   /** A flag shared with the caller. Setting it to 1 ends the task early. */
@@ -46,7 +47,7 @@ export async function aggregateTask(
   { clock }: TaskPorts,
   files: readonly SharedFile[],
 ): Promise<AggregateOutput> {
-  const { range, partitionOf, surroundings } = input;
+  const { range, partitionOf, partitions, surroundings } = input;
   const fragment = decodeFragment(input.fragment);
   const { signal } = new AbortController();
   const pacer = new TaskPacer(clock, signal, input.stop);
@@ -69,9 +70,10 @@ export async function aggregateTask(
     paths: reader.devices,
     shapes,
     partitionOf,
+    partitions,
     range,
     surroundings,
-    ...buffer.hintsFor({ shapes, partitionOf }),
+    ...buffer.hintsFor({ shapes, partitionOf, partitions }),
   };
   // The caller has charged the cells. Their texts may exceed one pass, but not the query's memory for each device.
   const texts = new MemoryBudget(fragment.maxMemoryBytes * shapes.length);

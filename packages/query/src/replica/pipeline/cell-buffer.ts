@@ -1,11 +1,12 @@
 /* Aggregates the batches of a scan. The event loop and the tasks of worker threads both use it. */
-import type { ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
+import type { ScanBatch, ScanRequest, StatisticsBatch, StatisticsOf } from "@ringtide/engine";
 import { Accumulators } from "../../functions/accumulators.ts";
 import type { Fragment } from "../../model.ts";
 import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
 import { isUndivided, type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
 import type { Work } from "../../work.ts";
 import type { PlannedShape } from "./model.ts";
+import { distinctShapes } from "./shapes.ts";
 
 export type AggregatedShape = Omit<PlannedShape, "layout" | "outputs">;
 
@@ -13,9 +14,15 @@ export type AggregatedShape = Omit<PlannedShape, "layout" | "outputs">;
 export interface CellOwners {
   readonly shapes: readonly AggregatedShape[];
   readonly partitionOf: Uint32Array;
+  /** The number of partitions that the devices have. */
+  readonly partitions: number;
 }
 
 const STATISTICS_PER_STEP = 256;
+/** The bounds of a pack are compared with at most this many cells. */
+const MAX_COMPARED_CELLS = 64;
+
+export type ScanHints = Pick<ScanRequest, "statistics" | "needsDevice" | "needsPack" | "isUnordered">;
 
 export function gridOf({ operation, range }: Fragment): WindowGrid {
   return windowsOrRange("windows" in operation ? operation.windows : undefined, range);
@@ -31,6 +38,8 @@ export class CellBuffer {
   valueBytes = 0;
   /** What to tell the user if the cells exceed the query's memory. */
   advice: string | undefined;
+  /** The partition of each run of the current batch. */
+  #partitions = new Uint32Array(0);
 
   constructor(grid: WindowGrid, bounds: CellBounds) {
     this.grid = grid;
@@ -49,13 +58,14 @@ export class CellBuffer {
         this.advice ??= advice;
       });
       aggregation = new Aggregation(accumulators, this.grid, this.bounds);
+      aggregation.joinsRuns = accumulators.isMergeable;
       this.aggregations.set(shape, aggregation);
     }
     return aggregation;
   }
 
-  /** Tells a scan where statistics can replace points, and which devices are beyond the bounds. */
-  hintsFor({ shapes, partitionOf }: CellOwners): Pick<ScanRequest, "statistics" | "needsDevice"> {
+  /** Tells a scan where statistics can replace points, which devices are beyond the bounds, and if the order matters. */
+  hintsFor({ shapes, partitionOf, partitions }: CellOwners): ScanHints {
     const isOneWindow = this.grid.count === 1;
     const statistics: ScanRequest["statistics"] = {
       isOneWindow,
@@ -66,7 +76,42 @@ export class CellBuffer {
     };
     // Aligned devices are one partition, which is always needed.
     if (shapes[0]?.aligned !== undefined) return { statistics };
-    return { statistics, needsDevice: (device) => (partitionOf[device] as number) < this.bounds.endPartition };
+    const needsPack: ScanRequest["needsPack"] = (device, statisticsOf, base, first, last) =>
+      this.#mayChange(shapes[device] as AggregatedShape, partitionOf[device] as number, statisticsOf, {
+        base,
+        first,
+        last,
+      });
+    return {
+      statistics,
+      needsDevice: (device) => (partitionOf[device] as number) < this.bounds.endPartition,
+      needsPack: partitions === 1 ? needsPack : undefined,
+      // State that can be merged does not depend on the order of the rows.
+      isUnordered: distinctShapes(shapes).every((shape) => this.aggregationOf(shape).accumulators.isMergeable),
+    };
+  }
+
+  /** False if no rows within these bounds can change a cell of the partition, such as its maximum. */
+  #mayChange(
+    shape: AggregatedShape,
+    partition: number,
+    statisticsOf: StatisticsOf,
+    { base, first, last }: { readonly base: bigint; readonly first: number; readonly last: number },
+  ): boolean {
+    const aggregation = this.aggregationOf(shape);
+    const { accumulators } = aggregation;
+    if (!accumulators.mayIgnoreRows) return true;
+    const windows = this.grid.inEra(base);
+    const from = Math.max(this.bounds.from, windows.firstEndingFrom(first));
+    const to = Math.min(this.bounds.to, windows.firstStartingAfter(last));
+    if (to - from > MAX_COMPARED_CELLS) return true;
+    for (let input = 0; input < shape.selected; input++) {
+      const statistics = statisticsOf(input);
+      for (let window = from; window < to; window++)
+        if (statistics === undefined || !accumulators.ignores(input, aggregation.cellOf(partition, window), statistics))
+          return true;
+    }
+    return false;
   }
 
   /** Pauses after each bounded step and at the end, so that the caller can check `sizeBytes`. */
@@ -83,8 +128,9 @@ export class CellBuffer {
     }
     const { count, ids: devices, from, to } = batch.runs;
     const shape = shapes[devices[0] as number] as AggregatedShape;
-    const ids = new Uint32Array(count);
-    for (let run = 0; run < count; run++) ids[run] = partitionOf[devices[run] as number] as number;
+    if (this.#partitions.length < count) this.#partitions = new Uint32Array(count);
+    const ids = this.#partitions;
+    lookUp(partitionOf, devices, count, ids);
     const steps = this.aggregationOf(shape).update(batch.columns, batch.times, { count, ids, from, to }, batch.series);
     while (this.change(shape, () => steps.next()).done !== true) yield;
   }
@@ -102,4 +148,8 @@ export class CellBuffer {
     this.sizeBytes += aggregation.sizeBytes - beforeBytes;
     return result;
   }
+}
+
+function lookUp(table: Uint32Array, keys: Uint32Array, count: number, out: Uint32Array): void {
+  for (let i = 0; i < count; i++) out[i] = table[keys[i] as number] as number;
 }

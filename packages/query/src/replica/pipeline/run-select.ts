@@ -20,7 +20,7 @@ import { maxMessageBytes, Pass } from "./pass.ts";
 import { type SelectOperation, select } from "./plan.ts";
 import { RowBuffer, withLayout } from "./row-buffer.ts";
 import { type DeviceScan, scanDevices, scanLastPoints, scanRows } from "./scan.ts";
-import { type FilteredBatch, rowsInRuns } from "./shapes.ts";
+import { distinctShapes, type FilteredBatch, rowsInRuns } from "./shapes.ts";
 import { type AggregatedScan, aggregateOnThreads } from "./threads.ts";
 
 /** From this many rows on, a scan of its own adds little to the cost of a device. */
@@ -126,7 +126,7 @@ class PassReader {
 
   /** Fills the plan's cache of shapes with pauses, because a pass may have thousands. */
   *compileShapes({ list: { kinds }, first, end }: Pass): Work<void> {
-    for (const kind of new Set(kinds.slice(first, end))) {
+    for (const kind of distinctShapes(kinds, first, end)) {
       this.#plan.shapeOf(kind);
       yield;
     }
@@ -169,7 +169,13 @@ class PassReader {
   ): PlannedScan {
     const { tagOf } = list;
     const shapes = devices.kinds.map(this.#plan.shapeOf);
-    return { paths: devices.paths, shapes, range, tagOf: tagOf && ((device, key) => tagOf(first + device, key)) };
+    return {
+      paths: devices.paths,
+      ids: devices.ids,
+      shapes,
+      range,
+      tagOf: tagOf && ((device, key) => tagOf(first + device, key)),
+    };
   }
 
   #rowScanOf(pass: Pass): PlannedScan {

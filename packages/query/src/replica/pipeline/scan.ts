@@ -22,8 +22,13 @@ import type { AlignedDevices, FilteredBatch, Shape, TagLookup } from "./shapes.t
 
 /** Batches and hints identify a device by its position in `paths`. */
 export interface DeviceScan
-  extends Pick<ScanRequest, "range" | "descending" | "maxRows" | "needsDevice" | "statistics"> {
+  extends Pick<
+    ScanRequest,
+    "range" | "descending" | "maxRows" | "needsDevice" | "needsPack" | "isUnordered" | "statistics"
+  > {
   readonly paths: readonly string[];
+  /** See `DeviceList`. */
+  readonly ids?: Uint32Array | undefined;
   /** Either all have a filter, or none has. One with aligned devices is the only one. */
   readonly shapes: readonly Shape[];
   readonly tagOf?: TagLookup | undefined;
@@ -51,15 +56,21 @@ export function scanRows(context: ScanContext, scan: Omit<DeviceScan, "statistic
 
 export function requestOf({ signal, fragment }: ScanContext, scan: DeviceScan): ScanRequest {
   const { range, descending, needsDevice } = scan;
-  const { paths, shapes } = scan.shapes[0]?.aligned ?? scan;
+  const aligned = scan.shapes[0]?.aligned;
+  const { paths, shapes } = aligned ?? scan;
+  // The rows around a range are read in time order, and the marker's values are not those of a pack.
+  const needsOrder = (fragment.held ?? fragment.meters ?? fragment.onlyLastBefore) !== undefined;
+  const isUnordered = scan.isUnordered === true && !needsOrder && paths.length > 1;
   const isFiltered = scan.shapes[0]?.filter !== undefined;
   return {
-    devices: paths,
+    devices: (aligned === undefined ? scan.ids : undefined) ?? paths,
     seriesOf: (device) => (shapes[device] as Shape).stored,
     range,
     signal,
-    descending,
+    isUnordered,
+    descending: descending === true && !isUnordered,
     needsDevice,
+    needsPack: isUnordered && fragment.pathTags?.rowMarker === undefined ? scan.needsPack : undefined,
     maxRows: isFiltered ? undefined : scan.maxRows,
     statistics: isFiltered ? undefined : scan.statistics && forRowMarker(scan.statistics, fragment),
     // A filter over aligned devices is not theirs: one device's statistics cannot rule out a row.
@@ -125,6 +136,8 @@ export async function* scanLastPoints(
   const rest: DeviceScan = {
     ...scan,
     paths: unread.map((device) => scan.paths[device] as string),
+    ids: undefined,
+    needsPack: undefined,
     shapes: unread.map((device) => scan.shapes[device] as Shape),
     needsDevice: needsDevice && ((at) => needsDevice(deviceAt(at))),
     statistics: statistics && { ...statistics, takesSeries: (at, one) => statistics.takesSeries(deviceAt(at), one) },
@@ -161,6 +174,7 @@ class LastPoints implements LastVisitor {
   readonly #scan: DeviceScan;
   readonly #emit: (batch: FilteredBatch | StatisticsBatch) => void;
   readonly rows = (batch: ScanBatch): void => this.#emit(batch);
+  readonly takesPartialRows: boolean;
   readonly #unread: number[] = [];
   /** The points of the current device, by series. */
   readonly #times: (bigint | undefined)[] = [];
@@ -176,6 +190,7 @@ class LastPoints implements LastVisitor {
   constructor(scan: DeviceScan, emit: (batch: FilteredBatch | StatisticsBatch) => void) {
     this.#scan = scan;
     this.#emit = emit;
+    this.takesPartialRows = scan.statistics === undefined;
   }
 
   point(device: number, series: number, time: bigint, value: Value): void {

@@ -1,9 +1,18 @@
 /* What the pipeline reads from a device, and which of its rows pass the filter. Worker threads use this too. */
 
 import type { Runs, ScanBatch } from "@ringtide/engine";
-import { type ColumnBatch, DataType, sliceBatch, type TimeVector, takeRows } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnCountOf,
+  DataType,
+  pooledValues,
+  sliceBatch,
+  type TimeVector,
+  takeColumnAt,
+} from "@ringtide/tsfile";
 import type { QueryPacer } from "../../budget.ts";
-import { constantText, projectColumns, rowsToRepeat } from "../../columns.ts";
+import { constantText, rowsToRepeat } from "../../columns.ts";
 import type { Fragment, Predicate, ResolvedSeries } from "../../model.ts";
 import { type BlockTest, compileBlockTest } from "../../operators/block-filter.ts";
 import {
@@ -68,6 +77,14 @@ export function compileShape(
     for (const at of positions) columns[at] = column++;
   }
   return { series, selected, stored, filter, aligned: { paths: Array.from(devices.keys()), shapes, columns } };
+}
+
+/** Neighbors mostly have the same shape or kind, and comparing them is cheaper than a lookup. */
+export function distinctShapes<T>(ofDevices: readonly T[], from = 0, to = ofDevices.length): T[] {
+  const distinct = new Set<T>();
+  for (let at = from; at < to; at++)
+    if (at === from || ofDevices[at] !== ofDevices[at - 1]) distinct.add(ofDevices[at] as T);
+  return Array.from(distinct);
 }
 
 export function isOneDevice(series: readonly ResolvedSeries[]): boolean {
@@ -162,7 +179,7 @@ class RowFilter {
     if (this.#needsValue) mergeMask("and", mask, rowsWithValues(batch, this.#selected));
     if (!this.#hasOwnSeries && !mask.includes(0)) return batch;
     const passing = findRows(batch.runs, mask);
-    return passing.rows.length === 0 ? undefined : copyRows(projectColumns(batch, this.#selected), passing);
+    return passing.rows.length === 0 ? undefined : copyRows(batch, passing, this.#selected.length);
   }
 }
 
@@ -187,37 +204,56 @@ interface FoundRows {
   readonly runs: Runs;
 }
 
+/** `findRows` does not pause, so all queries of a thread share this. It grows to the largest batch. */
+let scratch = new Uint32Array(0);
+
 function findRows(all: Runs, mask: Uint8Array | undefined): FoundRows {
-  const rows = new Uint32Array(rowsInRuns(all));
-  const ids = new Uint32Array(all.count);
-  const from = new Uint32Array(all.count);
-  const to = new Uint32Array(all.count);
-  let count = 0;
+  const maxRows = rowsInRuns(all);
+  if (scratch.length < maxRows + 2 * all.count) scratch = new Uint32Array(2 * (maxRows + 2 * all.count));
+  const count = listRows(all, mask, scratch, maxRows);
+  const kept = count === 0 ? 0 : (scratch[maxRows + 2 * count - 1] as number);
+  const { buffer, byteOffset } = pooledValues(DataType.INT32, kept + 3 * count).values as Int32Array;
+  const part = (start: number, length: number) => new Uint32Array(buffer, byteOffset + 4 * start, length);
+  const rows = part(0, kept);
+  const runs = { count, ids: part(kept, count), from: part(kept + count, count), to: part(kept + 2 * count, count) };
+  rows.set(scratch.subarray(0, kept));
+  for (let run = 0; run < count; run++) {
+    runs.ids[run] = scratch[maxRows + 2 * run] as number;
+    runs.from[run] = run === 0 ? 0 : (runs.to[run - 1] as number);
+    runs.to[run] = scratch[maxRows + 2 * run + 1] as number;
+  }
+  return { rows, runs };
+}
+
+/** Writes the passing rows to `out`, and from `runsAt` on the id and the end of each run that has some. Returns their number. */
+function listRows(
+  { count, ids, from, to }: Runs,
+  mask: Uint8Array | undefined,
+  out: Uint32Array,
+  runsAt: number,
+): number {
+  let found = 0;
   let kept = 0;
-  for (let run = 0; run < all.count; run++) {
+  for (let run = 0; run < count; run++) {
     const first = kept;
-    for (let row = all.from[run] as number, end = all.to[run] as number; row < end; row++) {
+    for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row++) {
       // This has no branch on the mask, which the processor could not predict.
-      rows[kept] = row;
+      out[kept] = row;
       kept += mask === undefined ? 1 : (mask[row] as number);
     }
     if (kept === first) continue;
-    ids[count] = all.ids[run] as number;
-    from[count] = first;
-    to[count++] = kept;
+    out[runsAt + 2 * found] = ids[run] as number;
+    out[runsAt + 2 * found++ + 1] = kept;
   }
-  return { rows: rows.subarray(0, kept), runs: { count, ids, from, to } };
+  return found;
 }
 
-function copyRows(batch: ColumnBatch, { rows, runs }: FoundRows): FilteredBatch {
-  const { times, columns } = takeRows(batch, rows);
-  return {
-    kind: "rows",
-    rows: rows.length,
-    times: times as TimeVector,
-    columns,
-    runs,
-    series: undefined,
-    isCopy: true,
-  };
+/** Copies the rows of the first `width` columns. A lazy batch decodes no others. */
+function copyRows(batch: ColumnBatch, { rows, runs }: FoundRows, width = columnCountOf(batch)): FilteredBatch {
+  const { base, offsets: all } = batch.times as TimeVector;
+  const offsets = pooledValues(DataType.DOUBLE, rows.length).values as Float64Array;
+  for (let i = 0; i < rows.length; i++) offsets[i] = all[rows[i] as number] as number;
+  const columns: Column[] = [];
+  for (let at = 0; at < width; at++) columns.push(takeColumnAt(batch, at, rows));
+  return { kind: "rows", rows: rows.length, times: { base, offsets }, columns, runs, series: undefined, isCopy: true };
 }

@@ -8,6 +8,7 @@ import { AGGREGATE_TASK, type AggregateInput, type AggregateOutput } from "./agg
 import type { AggregatedShape, CellBuffer, CellOwners } from "./cell-buffer.ts";
 import { readSurroundings } from "./held-scan.ts";
 import { type DeviceScan, requestOf } from "./scan.ts";
+import { distinctShapes } from "./shapes.ts";
 
 /** The cost of returning one window of one series from a thread, in decoded values. */
 const CELL_VALUES = 16;
@@ -20,10 +21,7 @@ const MIN_TASKS = 8;
 /** The read buffers of a task. */
 const READ_BYTES = 1024 * 1024;
 
-export interface AggregatedScan extends Omit<DeviceScan, "shapes">, CellOwners {
-  /** The number of partitions that the devices have. */
-  readonly partitions: number;
-}
+export interface AggregatedScan extends Omit<DeviceScan, "shapes">, CellOwners {}
 
 export interface CellTarget {
   readonly buffer: CellBuffer;
@@ -45,7 +43,7 @@ export async function aggregateOnThreads(
   if (threads === undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
-  for (const shape of new Set(scan.shapes)) {
+  for (const shape of distinctShapes(scan.shapes)) {
     if (!buffer.aggregationOf(shape).accumulators.isMergeable) return false;
     if (pacer.isDue) await pacer.pace();
   }
@@ -193,6 +191,13 @@ function describeTask(scan: AggregatedScan, buffer: CellBuffer): TaskDescription
     resultBytes += Math.min(needed, scan.partitions) * (to - from) * cellBytes;
   }
   const sent = shapes.map(({ series, selected, stored, aggregates }) => ({ series, selected, stored, aggregates }));
-  const input = { range, bounds: { ...bounds, from, to }, shapes: sent, shapeOf, partitionOf: partitionOf.slice() };
+  const input = {
+    range,
+    bounds: { ...bounds, from, to },
+    shapes: sent,
+    shapeOf,
+    partitionOf: partitionOf.slice(),
+    partitions: scan.partitions,
+  };
   return { input, shapes, resultBytes };
 }
