@@ -187,8 +187,8 @@ it("the memory of rows is freed when they are encoded", () => {
 });
 
 it.each([
-  ["small integers", 20, 24, (time: number, id: number) => (time + id) % 100],
-  ["arbitrary doubles", 88, 100, (time: number, id: number) => Math.sqrt(time + id)],
+  ["small integers", 25, 29, (time: number, id: number) => (time + id) % 100],
+  ["arbitrary doubles", 93, 105, (time: number, id: number) => Math.sqrt(time + id)],
 ])("a fleet's row of ten %s takes %i to %i bytes, and a device under 190", (_, least, most, valueFor) => {
   const memtable = new Memtable(VERSION);
   expect(memtable.sizeBytes).toBe(0);

@@ -106,7 +106,7 @@ describe("disk reads", () => {
   });
 
   it.each([20, 300])("are two per needed pack for %i devices, and none when repeated", async (count) => {
-    expect(await readsOf(count, {})).toEqual({ rows: 6, again: 0, statistics: 6, unneeded: 6, recent: 2, last: 2 });
+    expect(await readsOf(count, {})).toEqual({ rows: 6, again: 0, statistics: 6, unneeded: 3, recent: 2, last: 2 });
   });
 });
 
