@@ -94,7 +94,7 @@ export interface ScanBatch extends ColumnBatch {
 }
 
 /**
- * Statistics that replace consecutive points of a series, at least one. They may arrive before or after the rows and other
+ * Statistics that replace points of a series, at least one. Those are consecutive, unless the scan `isUnordered`. They may arrive before or after the rows and other
  * statistics, whatever their times, which are offsets from `base`. A long first or last text is omitted if another entry has an
  * earlier or later point in the same windows, or if the request does not need values.
  */

@@ -240,6 +240,22 @@ class Result {
     }
   }
 
+  /** Without an order, the statistics of different sources may interleave. Together they replace what no row has. */
+  #dropSummarized(left: Point[][][], name: string): void {
+    for (const [key, entries] of Map.groupBy(this.#entries, ({ device, series }) => `${device} ${series}`)) {
+      const { device, series } = entries[0] as StatisticsEntry;
+      const returned = new Set(this.#points[device]?.[series]?.map(({ time }) => time));
+      const { kept = [], replaced = [] } = Object.groupBy(left[device]?.[series] ?? [], ({ time }) =>
+        returned.has(time) ? "kept" : "replaced",
+      );
+      expect(
+        entries.reduce((sum, { statistics }) => sum + statistics.count, 0),
+        `${name} ${key}`,
+      ).toBe(replaced.length);
+      (left[device] as Point[][])[series] = kept;
+    }
+  }
+
   check(expected: readonly Point[][][], name: string): void {
     const { descending = false, isUnordered, maxRows, statistics: use } = this.#request;
     if (isUnordered === true) for (const points of this.#points.flat()) points.sort((a, b) => Number(a.time - b.time));
@@ -251,6 +267,14 @@ class Result {
         "the request accepts the statistics",
       );
       const points = left[device]?.[series] ?? [];
+      if (isUnordered === true) {
+        const ends = [base + BigInt(firstTime), base + BigInt(lastTime)];
+        expect(
+          ends.map((end) => points.find(({ time }) => time === end)?.value),
+          name,
+        ).toEqual([first, last]);
+        continue;
+      }
       const replaced = points.splice(
         points.findIndex(({ time }) => time === base + BigInt(firstTime)),
         count,
@@ -261,6 +285,7 @@ class Result {
         { time: base + BigInt(lastTime), value: last },
       ]);
     }
+    if (isUnordered === true) this.#dropSummarized(left, name);
     const textOf = (all: readonly Point[][]) => {
       const times = BigInt64Array.from(new Set(all.flat().map(({ time }) => time))).sort();
       const needed = new Set((descending ? times.reverse() : times).slice(0, maxRows));

@@ -4,6 +4,8 @@ import { expectTestToCatch } from "./support/injected-bug.ts";
 const HISTORY = "packages/engine/test/history.long.test.ts";
 const MODEL = "packages/engine/test/history.model.test.ts";
 const LAST_ROWS = "packages/engine/test/last-rows.test.ts";
+const SOURCES = "packages/engine/test/scan-sources.test.ts";
+const BOUNDS = "packages/query/test/pack-bounds.test.ts";
 const MESSAGES = "packages/query/test/local-messages.test.ts";
 
 it.each([
@@ -11,9 +13,24 @@ it.each([
   ["merged-row-ruled-out-by-its-parts", HISTORY, "only when it is merged"],
   ["part-loses-its-version", HISTORY, "keep its version and its deletions"],
   ["part-loses-its-deletions", HISTORY, "keep its version and its deletions"],
-  ["fleet-skips-a-block-with-a-late-row", MODEL, "equal the model"],
-  ["fleet-rows-overtake-merged-ones", MODEL, "equal the model"],
-  ["late-rows-follow-a-gap", MODEL, "equal the model"],
+  ["overwritten-row-counts-twice", SOURCES, "counts once"],
+  ["late-row-is-not-probed", SOURCES, "counts once"],
+  ["row-before-the-end-of-a-file-is-not-probed", SOURCES, "has no later row"],
+  ["buffer-repeats-a-time-unnoticed", SOURCES, "behind other late rows"],
+  ["late-rows-keep-their-place", SOURCES, "unless the scan has an order"],
+  ["null-hides-an-older-value", SOURCES, "a newer version lacks"],
+  ["sealed-row-counts-in-the-log", SOURCES, "has become a block"],
+  ["log-ignores-a-deletion", SOURCES, "its deleted points"],
+  ["scan-sees-later-rows", SOURCES, "after its start"],
+  ["members-share-their-columns", SOURCES, "different series in one column"],
+  ["pack-ignores-the-ttl", SOURCES, "at the TTL"],
+  ["batch-mixes-eras", SOURCES, "eras apart"],
+  ["bounds-hide-a-zero", BOUNDS, "only seem equal"],
+  ["bounds-hide-a-large-integer", BOUNDS, "only seem equal"],
+  ["last-row-ignores-a-null", LAST_ROWS, "that the row lacks"],
+  ["last-row-ignores-deletions", LAST_ROWS, "respect a deletion"],
+  ["last-row-ignores-ttl", LAST_ROWS, "respect a deletion"],
+  ["last-row-ignores-the-end-of-the-range", LAST_ROWS, "respect a deletion"],
   ["summary-and-its-blocks-both-count", MODEL, "equal the model"],
   ["ends-depend-on-the-order-of-arrival", MODEL, "equal the model"],
   ["cached-statistics-survive-a-deletion", HISTORY, "until the data changes"],
@@ -23,10 +40,6 @@ it.each([
   ["local-message-shares-a-cache", MESSAGES, "shares no memory"],
   ["local-message-not-charged", MESSAGES, "is charged"],
   ["cached-tag-text-survives-alter", "packages/influxql/test/tag-texts.test.ts", "follow ALTER"],
-  ["last-row-ignores-a-null", LAST_ROWS, "that the row lacks"],
-  ["last-row-ignores-deletions", LAST_ROWS, "respect a deletion"],
-  ["last-row-ignores-ttl", LAST_ROWS, "respect a deletion"],
-  ["last-row-ignores-the-end-of-the-range", LAST_ROWS, "respect a deletion"],
 ])("the tests of reads find the injected bug %s", async (name, file, test) => {
   await expectTestToCatch(name, file, test);
 });

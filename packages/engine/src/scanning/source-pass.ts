@@ -139,9 +139,8 @@ export class SourcePass {
 
   /** Reads the layers in the order of the request. They are listed oldest first. */
   *read(layers: readonly Layer[]): Steps {
-    const { range, descending, isUnordered } = this.request;
-    // Recent rows are the cheapest to read, and their values may rule out older packs.
-    for (const layer of descending === true || isUnordered === true ? layers.toReversed() : layers) {
+    const { range, descending } = this.request;
+    for (const layer of descending === true ? layers.toReversed() : layers) {
       if (layer.minTime > range.to || layer.maxTime < range.from) continue;
       this.#askForDevices();
       if (!this.isRead.includes(1)) return;

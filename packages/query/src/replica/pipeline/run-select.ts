@@ -13,7 +13,7 @@ import { paced, type Work } from "../../work.ts";
 import type { DeviceKind } from "../device-kinds.ts";
 import { checkSeriesCount, type ReplicaContext } from "../resolve.ts";
 import { type DeviceList, partOfList } from "../selection.ts";
-import { type AggregatedShape, CellBuffer } from "./cell-buffer.ts";
+import { type AggregatedShape, CellBuffer, type ScanHints } from "./cell-buffer.ts";
 import { partitionedResults, pivotedResults, windowsPerBatch } from "./cell-results.ts";
 import type { PartitionedList, PlannedAggregation, PlannedShape, ReplicaPlan, ResultBatch } from "./model.ts";
 import { maxMessageBytes, Pass } from "./pass.ts";
@@ -188,9 +188,14 @@ class PassReader {
     const scan = this.#rowScanOf(pass);
     const buffer = new RowBuffer(pass, scan.shapes, this.#remainingPartitionRows);
     const beforeRows = this.#readRows;
-    await this.#scan({ ...scan, needsDevice: (device) => buffer.needsDevice(device) }, (batch) =>
-      buffer.add(batch as FilteredBatch),
-    );
+    const hints: ScanHints = {
+      needsDevice: (device) => buffer.needsDevice(device),
+      // A pass that fills its memory may end at an earlier time.
+      needsPack: (_device, _statistics, base, first) => base + BigInt(first) <= pass.positions.to,
+      // An unordered scan begins with the oldest file, whose rows a descending pass would buffer in vain.
+      isUnordered: scan.maxRows === undefined && !pass.descending,
+    };
+    await this.#scan({ ...scan, ...hints }, (batch) => buffer.add(batch as FilteredBatch));
     const order = await paced(buffer.sort(), pacer);
     // The scan has also returned rows of the devices that were left to the next pass.
     this.#readRows = beforeRows + order.length;

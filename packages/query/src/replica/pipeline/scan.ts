@@ -68,7 +68,7 @@ export function requestOf({ signal, fragment }: ScanContext, scan: DeviceScan): 
     range,
     signal,
     isUnordered,
-    descending: descending === true && !isUnordered,
+    descending,
     needsDevice,
     needsPack: isUnordered && fragment.pathTags?.rowMarker === undefined ? scan.needsPack : undefined,
     maxRows: isFiltered ? undefined : scan.maxRows,

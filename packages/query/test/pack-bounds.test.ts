@@ -1,0 +1,77 @@
+/* A scan skips packs by their bounds. That must change no result. */
+
+import type { ScanOutput, ScanRequest } from "@ringtide/engine";
+import { DataType, type Value } from "@ringtide/tsfile";
+import { expect, it } from "vitest";
+import { clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
+import { WatchedReader } from "./support/engines.ts";
+import { eagerThreads, TestCluster } from "./support/test-cluster.ts";
+
+const { DOUBLE, INT64 } = DataType;
+const DEVICES = devicesOfGroup(4);
+const BIG = 2n ** 60n;
+
+/** Writes a file for each value, which all devices have. Returns the last column of the result, and the batches read. */
+async function run(sql: string, type: DataType, values: readonly Value[]) {
+  const engines = await openEngines();
+  for (const [time, value] of values.entries()) {
+    for (const device of DEVICES) write(engines, device, BigInt(time), ["s", type, [value]]);
+    await engines.flush();
+  }
+  let batches = 0;
+  class CountingReader extends WatchedReader {
+    override async *scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
+      for await (const batch of super.scan(request)) {
+        batches++;
+        yield batch;
+      }
+    }
+  }
+  const readers = engines.engines.map((engine) => new CountingReader(engine));
+  const { rows } = await new TestCluster(readers, ["root.g"]).rows(`SELECT ${sql} ALIGN BY TAGS()`);
+  return { values: rows.map((row) => row.values.at(-1)), batches };
+}
+
+it.each([
+  ["max_value(s) FROM root.g.*", [9, 5, 9, 3], [9], 1],
+  ["min_value(s) FROM root.g.*", [9, 5, 9, 3], [3], 3],
+  ["max_value(s) FROM root.g.* GROUP BY ([0, 4), 2ms)", [4, 3, 9, 5], [4, 9], 2],
+  ["max_value(s), count(s) FROM root.g.*", [3, 9, 5, 9], [16n], 4],
+  ["count(s) FROM root.g.* WHERE s > 4", [3, 9, 4, 9], [8n], 2],
+])("%s reads only the packs that can change it", async (sql, written, values, batches) => {
+  expect(await run(sql, DOUBLE, written)).toEqual({ values, batches });
+});
+
+it.each([
+  ["max_value(s) FROM root.g.*", DOUBLE, [-0, 0], 0],
+  ["min_value(s) FROM root.g.*", DOUBLE, [0, -0], -0],
+  ["max_value(s) FROM root.g.*", DOUBLE, [Number.NaN, 1], 1],
+  ["max_value(s) FROM root.g.*", INT64, [BIG, BIG + 1n], BIG + 1n],
+  ["min_value(s) FROM root.g.*", INT64, [BIG + 1n, BIG], BIG],
+  [`count(s) FROM root.g.* WHERE s > ${BIG}`, INT64, [BIG + 1n, BIG], 4n],
+  ["count(s) FROM root.g.* WHERE s >= 0", DOUBLE, [-0, Number.NaN], 4n],
+] as const)("%s keeps values that only seem equal (%#)", async (sql, type, written, value) => {
+  expect((await run(sql, type, written)).values).toEqual([value]);
+});
+
+it("sums the same with any number of threads", async () => {
+  const engines = await openEngines();
+  const devices = devicesOfGroup(60);
+  for (const from of [0n, 20n, 10n]) {
+    for (const [at, device] of devices.entries())
+      write(engines, device, from, [
+        "s",
+        DOUBLE,
+        Array.from({ length: 10 }, (_, row) => Math.tan(at + row / 7) * 10 ** (at % 9)),
+      ]);
+    if (from !== 10n) await engines.flush();
+  }
+  const results = [];
+  for (const count of [1, 2, 5]) {
+    const threads = eagerThreads(200, count);
+    const sql = "SELECT sum(s), variance(s) FROM root.g.* GROUP BY ([0, 30), 7ms) ALIGN BY TAGS()";
+    results.push((await clusterOf(engines, { threads }).rows(sql)).rows);
+    expect(threads.tasks()).toBeGreaterThan(1);
+  }
+  expect(results.slice(1)).toEqual([results[0], results[0]]);
+});
