@@ -11,6 +11,11 @@ export async function loadTask<In, Out>(task: ComputeTask<In, Out>): Promise<Tas
   return run as TaskFunction<In, Out>;
 }
 
+/** The buffers of a task's output that are moved to its caller. */
+export function transferOf(output: unknown): ArrayBuffer[] {
+  return Array.from((output as { readonly transfer?: readonly ArrayBuffer[] } | undefined)?.transfer ?? []);
+}
+
 const loaded = new Map<string, TaskFunction<unknown, unknown>>();
 
 /**
@@ -32,7 +37,8 @@ export function createInlineCompute(ports: TaskPorts): Compute {
         run = await loadTask({ module: task.module, name: task.name });
         loaded.set(key, run);
       }
-      return structuredClone((await run(own, ports, files)) as Out);
+      const output = (await run(own, ports, files)) as Out;
+      return structuredClone(output, { transfer: transferOf(output) });
     },
     async close() {},
   };

@@ -282,3 +282,12 @@ it("writes no row to another path after the output of a task was lost", async ()
   expect(await port.write(lines)).toMatchObject({ points: 2 });
   expect(await node.values("root.lost")).toEqual({ "a.v": [1], "b.v": [2], "c.v": [3] });
 });
+
+it.each(MODES)("reads nothing of an earlier body whose memory it reuses (%s)", async (name, hasThreads) => {
+  const lines = (field: string, count: number) =>
+    Array.from({ length: count }, (_, i) => `m ${field}=1 ${i + 1}000000`);
+  const [first, second] = [`${name}_first`, `${name}_second`].map((database) => new Port(database, hasThreads));
+  expect(await first?.write([PADDING, PADDING, ...lines("a", 500)])).toMatchObject({ points: 500, badLines: 0 });
+  expect(await second?.write([PADDING, PADDING, ...lines("b", 2)])).toMatchObject({ points: 2, badLines: 0 });
+  expect(await node.values(`root.${name}_second`)).toEqual({ "m.b": [1, 1] });
+});

@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
-import { loadTask } from "../inline-compute.ts";
+import { loadTask, transferOf } from "../inline-compute.ts";
 import type { SharedFile } from "../ports/index.ts";
 import { systemClock } from "./clock.ts";
 import { createDisk, type RetriedOperation } from "./disk.ts";
@@ -89,7 +89,7 @@ const cachedModules = new Set<string>();
 port.on("message", (request: WorkerRequest) => {
   void answer(request).then((result) => {
     try {
-      port.postMessage(result);
+      port.postMessage(result, result.ok ? transferOf(result.output) : []);
     } catch (error) {
       // The output cannot be cloned.
       port.postMessage(failure(error));

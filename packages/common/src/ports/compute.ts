@@ -15,7 +15,7 @@ export type SharedFile = Pick<DiskFile, "read" | "descriptor" | "linkPath">;
 /**
  * A function that may run in a worker thread. `module` is the URL of a module, relative to `import.meta.url`. `name` is
  * an export of that module. The function is called with the input, TaskPorts and the shared files. Input and output
- * are cloned; see TaskOptions.
+ * are cloned; see TaskOptions. If the output has a list `transfer`, those buffers are moved instead.
  */
 export interface ComputeTask<In, Out> {
   readonly module: string;

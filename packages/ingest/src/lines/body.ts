@@ -116,6 +116,7 @@ export class BodyWrite {
     await this.#admit(async () => {
       await this.#parseReceived(buffer);
       while (await this.#parse(buffer, true)) await this.#sendInTurn();
+      buffer.release();
       this.#send();
       await shared.inTime(this.#writing, this.#waitedMs);
     });
@@ -157,7 +158,7 @@ export class BodyWrite {
     const { host, writer } = this.#parts;
     for (let chunk = this.#received.shift(); chunk !== undefined; chunk = this.#received.shift())
       for (let at = 0; at < chunk.length; ) {
-        at += buffer.fill(chunk.subarray(at));
+        at += buffer.fill(chunk.subarray(at), this.#receivedBytes);
         if (!buffer.isFull) continue;
         while (await this.#parse(buffer, false)) await this.#sendInTurn();
         if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
@@ -195,7 +196,8 @@ export class BodyWrite {
     const maxBatchBytes = host.writeThreads === undefined ? undefined : writer.maxBatchBytes;
     const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast, maxBatchBytes };
     const threads = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads : undefined;
-    const parsed = threads === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(threads, piece);
+    const parsed =
+      threads === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(threads, piece, buffer);
     this.#progress = parsed;
     buffer.restart(parsed.parsedBytes);
     for (const refusal of parsed.refusals) this.#refusals.push(refusal);
@@ -207,26 +209,26 @@ export class BodyWrite {
     return parsed.isCut;
   }
 
-  async #parseOn({ compute, count }: ThreadPool, piece: Piece): Promise<ParsedPiece> {
+  async #parseOn({ compute, count }: ThreadPool, piece: Piece, buffer: PieceBuffer): Promise<ParsedPiece> {
     const { cache, host } = this.#parts;
     const sinceMs = host.clock.monotonicMs();
-    const bytes = piece.bytes.slice();
     const ended = new AbortController();
     const paths = cache.threadPaths.begin(count);
     const task = compute
       .run(
         PARSE_PIECE,
-        { ...piece, bytes, cacheBytes: cache.maxBytes, paths: paths.request },
-        { transfer: [bytes.buffer], signal: ended.signal },
+        { ...piece, cacheBytes: cache.maxBytes, paths: paths.request },
+        { transfer: [piece.bytes.buffer], signal: ended.signal },
       )
       .then(({ update, ...output }) => ({ ...output, numbered: paths.receive(update) }));
     const { shared } = this.#caller.node.sessions;
-    const { rows, numbered, ...parsed } = await shared.inTime(task).catch((error: unknown) => {
+    const { rows, numbered, memory, ...parsed } = await shared.inTime(task).catch((error: unknown) => {
       // Otherwise the task would stay in the queue, while its sender repeats the request.
       ended.abort(error);
       throw error;
     });
     this.#waitedMs += host.clock.monotonicMs() - sinceMs;
+    buffer.restore(memory);
     this.#batch = ThreadRows.unpack(rows, numbered);
     return { ...parsed, file: ExportFile.fromClone(parsed.file) };
   }

@@ -8,7 +8,13 @@ import type { PathRequest, ThreadUpdate } from "./thread-paths.ts";
 
 type Input = Piece & { readonly cacheBytes: number; readonly paths: PathRequest };
 /** `file` arrives as a structured clone, without its methods. */
-type Output = ParsedPiece & { readonly rows: PackedRows; readonly update: ThreadUpdate };
+type Output = ParsedPiece & {
+  readonly rows: PackedRows;
+  readonly update: ThreadUpdate;
+  /** The memory of the piece, which goes back to its body. */
+  readonly memory: ArrayBuffer;
+  readonly transfer: readonly ArrayBuffer[];
+};
 
 export const PARSE_PIECE: ComputeTask<Input, Output> = { module: import.meta.url, name: "parseOnThread" };
 
@@ -25,5 +31,9 @@ export function parseOnThread(piece: Input): Output {
   if (sent?.receiver !== receiver) sent = { receiver, sender: newSender, paths: new PathSender() };
   const rows = batch.pack(sent.paths.numbersOf(batch, piece.cacheBytes));
   const update = { ...sent.paths.takeUpdate(), sender: sent.sender };
-  return { ...parsed, timed: Float64Array.from(parsed.timed), rows, update };
+  const timed = new Float64Array(parsed.timed);
+  const transfer = [piece.bytes, timed, rows.numbers, rows.types, rows.doubles, rows.texts, rows.memory].map(
+    ({ buffer }) => buffer,
+  );
+  return { ...parsed, timed, rows, update, memory: piece.bytes.buffer, transfer };
 }

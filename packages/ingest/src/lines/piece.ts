@@ -22,7 +22,7 @@ export interface Piece {
   /** The number of its first line. */
   readonly line: number;
   readonly file: ExportFile;
-  readonly bytes: Uint8Array;
+  readonly bytes: Uint8Array<ArrayBuffer>;
   readonly isLast: boolean;
   /** Parsing stops early when the batch and the refusals take this much memory. */
   readonly maxBatchBytes: number | undefined;
@@ -67,6 +67,13 @@ export function parsePiece(cache: NameCache, batch: ParsedRows, piece: Piece): P
   return { line: parser.line, file, parsedBytes, isCut, refusals, adjustments, timed };
 }
 
+/**
+ * The memory of full pieces from bodies that have ended. New memory costs as much as copying a body twice, because the
+ * system must map and clear it.
+ */
+const spareMemory: Uint8Array<ArrayBuffer>[] = [];
+const MAX_SPARES = 4;
+
 /** Joins the chunks of a body into pieces. Its memory grows with the input, because most bodies are small. */
 export class PieceBuffer {
   readonly #pieceBytes: number;
@@ -83,22 +90,45 @@ export class PieceBuffer {
     return this.#length === this.#fullLength;
   }
 
-  get bytes(): Uint8Array {
+  get bytes(): Uint8Array<ArrayBuffer> {
     return this.#memory.subarray(0, this.#length);
   }
 
-  /** Takes as much as the piece has room for, and returns the number of bytes. */
-  fill(chunk: Uint8Array): number {
+  /** The memory of a full piece, which begins with the rest of the one before it. */
+  get #usualBytes(): number {
+    return this.#pieceBytes + (this.#pieceBytes >> 4);
+  }
+
+  /** Takes as much as the piece has room for, and returns the number of bytes. The memory grows to `arrivedBytes` at once. */
+  fill(chunk: Uint8Array, arrivedBytes = 0): number {
     const taken = chunk.subarray(0, this.#fullLength - this.#length);
     const length = this.#length + taken.length;
-    if (length > this.#memory.length) {
-      const memory = new Uint8Array(Math.min(8 * length, this.#fullLength + (this.#fullLength >> 4)));
-      memory.set(this.bytes);
-      this.#memory = memory;
-    }
+    if (length > this.#memory.length) this.#grow(Math.max(8 * length, this.#length + arrivedBytes));
     this.#memory.set(taken, this.#length);
     this.#length = length;
     return taken.length;
+  }
+
+  #grow(wantedBytes: number): void {
+    const maxBytes =
+      this.#fullLength > this.#usualBytes ? this.#fullLength + (this.#fullLength >> 4) : this.#usualBytes;
+    const sizeBytes = Math.min(wantedBytes, maxBytes);
+    const spare = spareMemory.at(-1)?.length === sizeBytes ? spareMemory.pop() : undefined;
+    const memory = spare ?? new Uint8Array(sizeBytes);
+    memory.set(this.bytes);
+    this.#memory = memory;
+  }
+
+  /** Takes back the memory of `bytes` from the thread to which it was moved. */
+  restore(memory: ArrayBuffer): void {
+    this.#memory = new Uint8Array(memory);
+  }
+
+  /** Leaves the memory to another body. Nothing may refer to `bytes` any more. */
+  release(): void {
+    if (this.#memory.length === this.#usualBytes && spareMemory.push(this.#memory) > MAX_SPARES) spareMemory.shift();
+    this.#memory = new Uint8Array(0);
+    this.#length = 0;
   }
 
   /** Begins the next piece with the part of this one that was not parsed. */

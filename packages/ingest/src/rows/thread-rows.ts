@@ -2,19 +2,19 @@ import { assert, ByteReader, ByteWriter } from "@ringtide/common";
 import { bytesOf, type KnownPath, RowBatch, type RowFormat, readWidths, writeWidths } from "@ringtide/tsfile";
 import { type Layout, layoutFor, ParsedRows } from "./parsed-rows.ts";
 
-/** Parsed rows and their finished batch on the way from a thread. Typed arrays are cloned much faster than others. */
+/** Parsed rows and their finished batch on the way from a thread. Typed arrays are moved without a copy. */
 export interface PackedRows {
   /** The paths of the rows that have no number. */
   readonly paths: readonly string[];
   /** For each row: the number of its layout, its slot hash, its origin, and the number of its path or NO_NUMBER. */
-  readonly numbers: Int32Array;
+  readonly numbers: Int32Array<ArrayBuffer>;
   readonly layouts: readonly Layout[];
   readonly types: Uint8Array<ArrayBuffer>;
   readonly doubles: Float64Array<ArrayBuffer>;
   readonly texts: Uint8Array<ArrayBuffer>;
   /** The format of each layout, and the memory of the batch. */
   readonly widths: Uint8Array;
-  readonly memory: Uint8Array;
+  readonly memory: Uint8Array<ArrayBuffer>;
 }
 
 const NUMBERS = 4;

@@ -56,8 +56,9 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "piece-of-a-dead-thread-skipped",
     file: BODY,
-    pattern: "await this.#parseOn(threads, piece);",
-    replacement: "await this.#parseOn(threads, piece).catch(() => parsePiece(cache, new ParsedRows(), piece));",
+    pattern: "await this.#parseOn(threads, piece, buffer);",
+    replacement:
+      "await this.#parseOn(threads, piece, buffer).catch(() => ({ ...this.#progress, parsedBytes: piece.bytes.length, refusals: [], adjustments: [], timed: [] }));",
     what: "the lines of a thread that has died count as written",
   },
   {
