@@ -216,27 +216,33 @@ function hasZero(
   return false;
 }
 
-/** Min, max and sum of 64-bit integers, compared by 32-bit halves. The sum rounds each value to the nearest double. */
+/** Flipping this bit makes a signed comparison of low halves an unsigned one. */
+const SIGN_BIT = 1 << 31;
+
+/**
+ * Min, max and sum of 64-bit integers, compared by 32-bit halves. The sum rounds each value to the nearest double.
+ * Row `from` has a value.
+ */
 function longNumbers(values: BigInt64Array, present: Uint8Array | undefined, from: number, to: number): Numbers {
   const words = wordsOf(values);
   let min = from;
   let max = from;
-  let minHigh = 0x7fffffff;
-  let minLow = 0xffffffff;
-  let maxHigh = -0x80000000;
-  let maxLow = 0;
+  let minHigh = words[2 * from + 1] as number;
+  let minLow = (words[2 * from] as number) ^ SIGN_BIT;
+  let maxHigh = minHigh;
+  let maxLow = minLow;
   let sum = 0;
   for (let i = from; i < to; i++) {
     if (present !== undefined && (((present[i >>> 3] as number) >>> (i & 7)) & 1) === 0) continue;
-    const low = (words[2 * i] as number) >>> 0;
+    const low = (words[2 * i] as number) ^ SIGN_BIT;
     const high = words[2 * i + 1] as number;
-    sum += high * TWO_32 + low;
-    if (high < minHigh || (high === minHigh && low <= minLow)) {
+    sum += high * TWO_32 + ((words[2 * i] as number) >>> 0);
+    if (high < minHigh || (high === minHigh && low < minLow)) {
       min = i;
       minHigh = high;
       minLow = low;
     }
-    if (high > maxHigh || (high === maxHigh && low >= maxLow)) {
+    if (high > maxHigh || (high === maxHigh && low > maxLow)) {
       max = i;
       maxHigh = high;
       maxLow = low;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { encodeBlock, openHeader } from "../src/block/block.ts";
 import { decodeNarrow } from "../src/block/narrow-columns.ts";
-import { columnFromValues } from "../src/columns.ts";
-import { decodeInt32s } from "../src/encoding/integers.ts";
+import { columnFromValues, wordsOf } from "../src/columns.ts";
+import { decodeInt32s, decodeInt64s, encodeInt64s } from "../src/encoding/integers.ts";
 import { Sink, Source } from "../src/encoding/streams.ts";
 import * as shared from "../src/loops.ts";
 import { FRAME_VALUES, type Loops, PlainLoops } from "../src/plain-loops.ts";
@@ -99,6 +99,20 @@ it.each([
 ])("reports %s", (message, frame) => {
   const source = new Source(Uint8Array.from([0, ...frame])).open(0, frame.length + 1, () => "the column");
   expect(() => decodeInt32s(source, new Int32Array(2), 2)).toThrow(message);
+});
+
+it.each([28, 29, 30, 31, 32])("INT64 values that alternate around ±2^%i round-trip in each order", (bits) => {
+  for (const beyond of [0n, 1n])
+    for (const order of [0, 1, 2] as const) {
+      const limit = 2n ** BigInt(bits) + beyond;
+      const values = BigInt64Array.from({ length: 40 }, (_, row) => (row % 2 === 0 ? -limit : limit - 1n));
+      const sink = new Sink(1024);
+      encodeInt64s(sink, wordsOf(values), values.length, order);
+      const read = new BigInt64Array(values.length);
+      const source = new Source(sink.bytes).open(0, sink.length, () => "the column");
+      decodeInt64s(source, wordsOf(read), read.length);
+      expect(read).toEqual(values);
+    }
 });
 
 describe("narrow columns", () => {

@@ -51,7 +51,7 @@ export class ValueReader {
       return this.#number(batch, bytes, from, end);
     if (isInteger) {
       this.type = DataType.INT64;
-      batch.addInteger(digits);
+      batch.addInt32(digits);
       return at + 1;
     }
     this.type = DataType.DOUBLE;

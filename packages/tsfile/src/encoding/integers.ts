@@ -77,10 +77,16 @@ function bitsOf(distance: number): number {
 
 /** Writes the first `count` values. */
 export function encodeInt32s(sink: Sink, values: Int32Array, count: number, order = orderOf(values, count)): void {
-  sink.u8(order);
   if (values !== numbers) numbers.set(count === values.length ? values : values.subarray(0, count));
+  writeNumbers(sink, count, order, false);
+}
+
+/** With `areLongs`, the first values take 64 bits. */
+function writeNumbers(sink: Sink, count: number, order: Order, areLongs: boolean): void {
+  sink.u8(order);
   for (let done = 0; done < order; done++) {
     sink.i32(numbers[0] as number);
+    if (areLongs) sink.i32((numbers[0] as number) >> 31);
     loops.differentiate(count - done);
   }
   for (let from = 0; from < count - order; from += FRAME_VALUES)
@@ -116,6 +122,10 @@ const longDifferences = new Int32Array(2 * MAX_BLOCK_ROWS);
 
 /** Writes the first `count` pairs. */
 export function encodeInt64s(sink: Sink, pairs: Int32Array, count: number, order = longOrderOf(pairs, count)): void {
+  if (copySmall(pairs, count)) {
+    writeNumbers(sink, count, order, true);
+    return;
+  }
   sink.u8(order);
   let source = pairs;
   for (let done = 0; done < order; done++) {
@@ -126,6 +136,19 @@ export function encodeInt64s(sink: Sink, pairs: Int32Array, count: number, order
   }
   for (let from = 0; from < count - order; from += FRAME_VALUES)
     writeWideFrame(sink, source, from, Math.min(FRAME_VALUES, count - order - from));
+}
+
+/**
+ * Copies the values to `numbers` if they fit in 30 bits. Their differences of both orders then fit in 32 bits, so the
+ * faster loops for those write the same bytes.
+ */
+function copySmall(pairs: Int32Array, count: number): boolean {
+  for (let i = 0; i < count; i++) {
+    const low = pairs[2 * i] as number;
+    if (low >> 29 !== pairs[2 * i + 1] || low >> 29 !== low >> 31) return false;
+    numbers[i] = low;
+  }
+  return true;
 }
 
 function longOrderOf(pairs: Int32Array, count: number): Order {

@@ -8,7 +8,7 @@ import { type SeriesType, storedType } from "../series-types.ts";
 import { DataType, isBytesType, type Value } from "../types.ts";
 import { type KnownPath, RowBatch } from "./batch.ts";
 import { type ColumnFormat, type RowFormat, TWO_32 } from "./format.ts";
-import { formatFor, integerIn, offsetIn, scaled } from "./narrowing.ts";
+import { formatFor, scaled } from "./narrowing.ts";
 import { MAX_ROW_BYTES } from "./wire.ts";
 
 const FIRST_CELLS = 256;
@@ -84,6 +84,13 @@ export class RowBuilder {
       this.words[2 * cell] = value;
       this.words[2 * cell + 1] = Math.floor(value / TWO_32);
     }
+  }
+
+  /** Like `addInteger` for a value that fits in 32 bits, which needs no floating-point arithmetic. */
+  addInt32(value: number): void {
+    const cell = this.#newCell(DataType.INT64);
+    this.words[2 * cell] = value;
+    this.words[2 * cell + 1] = value >> 31;
   }
 
   addBoolean(value: boolean): void {
@@ -233,20 +240,15 @@ export class RowBuilder {
   #writeRow({ time, columns }: RowFormat, start: number, texts: DataView, memory: DataView, from: number): number {
     const { words, doubles } = this;
     const timeCell = start + columns.length;
-    if (time.isNarrow) writeNarrow(time, offsetIn(words, timeCell), memory, from);
+    if (time.isNarrow) writeNarrow(time, words[2 * timeCell] as number, memory, from);
     else writeWords(words, timeCell, 8, memory, from);
     let at = from + time.width;
     for (let i = 0, cell = start; i < columns.length; i++, cell++) {
       const column = columns[i] as ColumnFormat;
       const { type, width } = column;
       if (column.isNarrow) {
-        const isReal = type === DataType.DOUBLE || type === DataType.FLOAT;
-        writeNarrow(
-          column,
-          isReal ? scaled(doubles[cell] as number, column.scale) : integerIn(words, cell),
-          memory,
-          at,
-        );
+        const low = column.isReal ? scaled(doubles[cell] as number, column.scale) | 0 : (words[2 * cell] as number);
+        writeNarrow(column, low, memory, at);
       } else if (isBytesType(type)) {
         const textStart = words[2 * cell] as number;
         const textEnd = words[2 * cell + 1] as number;
@@ -261,10 +263,11 @@ export class RowBuilder {
   }
 }
 
-function writeNarrow({ width, base }: ColumnFormat, integer: number, memory: DataView, at: number): void {
-  if (width === 1) memory.setUint8(at, integer - base);
-  else if (width === 2) memory.setUint16(at, integer - base, true);
-  else if (width === 4) memory.setUint32(at, integer - base, true);
+/** Takes the low half of the integer. Its distance from the base fits in 32 bits, so the high half does not matter. */
+function writeNarrow({ width, baseLow }: ColumnFormat, low: number, memory: DataView, at: number): void {
+  if (width === 1) memory.setUint8(at, low - baseLow);
+  else if (width === 2) memory.setUint16(at, low - baseLow, true);
+  else if (width === 4) memory.setInt32(at, low - baseLow, true);
 }
 
 /** Writes the lowest `width` bytes of a cell. */

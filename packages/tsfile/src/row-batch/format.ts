@@ -40,6 +40,9 @@ export class ColumnFormat implements Narrowing {
   readonly base: number;
   readonly exponent: number;
   readonly scale: number;
+  /** The low 32 bits of `base`. */
+  readonly baseLow: number;
+  readonly isReal: boolean;
   /** The position in the row if all texts are empty. */
   readonly position: number;
   readonly textsBefore: number;
@@ -49,6 +52,8 @@ export class ColumnFormat implements Narrowing {
     this.isNarrow = narrowing !== undefined;
     this.width = narrowing?.width ?? widthOf(type);
     this.base = narrowing?.base ?? 0;
+    this.baseLow = this.base | 0;
+    this.isReal = type === DataType.DOUBLE || type === DataType.FLOAT;
     this.exponent = narrowing?.exponent ?? 0;
     this.scale = POWERS_OF_TEN[this.exponent] as number;
     this.position = position;

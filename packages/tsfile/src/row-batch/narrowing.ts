@@ -3,16 +3,7 @@ import type { RowLayout } from "../row-layout.ts";
 import { storedType } from "../series-types.ts";
 import { ERA_SPAN } from "../times.ts";
 import { DataType } from "../types.ts";
-import {
-  ERA_SHIFT,
-  MAX_BASE,
-  type Narrowing,
-  type NarrowTime,
-  OFFSET_MASK,
-  POWERS_OF_TEN,
-  RowFormat,
-  TWO_32,
-} from "./format.ts";
+import { ERA_SHIFT, MAX_BASE, type Narrowing, type NarrowTime, POWERS_OF_TEN, RowFormat, TWO_32 } from "./format.ts";
 
 /** For fewer rows, a format of their own would take more space than it saves. */
 const MIN_NARROW_ROWS = 32;
@@ -39,14 +30,6 @@ export function formatFor(layout: RowLayout, starts: readonly number[], cells: C
     return found !== undefined && found.width < widthOf(type) ? found : undefined;
   });
   return new RowFormat(layout, narrowTimes(cells.words, starts, layout.types.length), narrowings);
-}
-
-export function integerIn(words: Int32Array, cell: number): number {
-  return (words[2 * cell + 1] as number) * TWO_32 + ((words[2 * cell] as number) >>> 0);
-}
-
-export function offsetIn(words: Int32Array, cell: number): number {
-  return ((words[2 * cell + 1] as number) & OFFSET_MASK) * TWO_32 + ((words[2 * cell] as number) >>> 0);
 }
 
 function narrowing(min: number, max: number, exponent: number, maxBase = MAX_BASE): Narrowing | undefined {
