@@ -15,6 +15,7 @@ export { requireExactCopy } from "./exact-copy.ts";
 export { type Feature, supports, upgradeRequired } from "./features.ts";
 export { isForbiddenOnWindows } from "./file-names.ts";
 export { createInlineCompute } from "./inline-compute.ts";
+export { withLateTimers } from "./late-timers.ts";
 export { listed } from "./listed.ts";
 export { markdownTable } from "./markdown-table.ts";
 export * from "./mistaken-times.ts";

@@ -12,6 +12,9 @@ import { ClientWait } from "./wait.ts";
 /** Removes a byte order mark. */
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
+/** Created once, because every request with a body ends with this error and its stack trace is of no use. */
+const ANSWERED = new RingtideError("NET_CLOSED", "the request was answered before its body was read");
+
 interface RequestParts {
   readonly clock: Clock;
   readonly budget: BodyBudget;
@@ -143,7 +146,7 @@ export class IncomingRequest implements HttpRequest {
   /** Call when the route has answered. It can read no more, and its bytes no longer count against the node's limit. */
   release(): void {
     this.#isReleased = true;
-    if (this.#isRead) this.#wait.fail(answered());
+    if (this.#isRead) this.#wait.fail(ANSWERED);
     this.keepOnly(0);
   }
 
@@ -180,14 +183,14 @@ export class IncomingRequest implements HttpRequest {
   }
 
   #hold(bytes: number): void {
-    if (this.#isReleased) throw answered();
+    if (this.#isReleased) throw ANSWERED;
     if (bytes === 0) return;
     this.#parts.budget.take(this, bytes, this.#bufferedBytes);
     this.#bufferedBytes += bytes;
   }
 
   #tryHoldStreamed(bytes: number): boolean {
-    if (this.#isReleased) throw answered();
+    if (this.#isReleased) throw ANSWERED;
     const declaredBytes = Number(this.header("content-length") ?? 0);
     if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#bufferedBytes, declaredBytes)) return false;
     this.#bufferedBytes += bytes;
@@ -221,7 +224,7 @@ export class IncomingRequest implements HttpRequest {
   }
 
   #next(): Promise<Uint8Array | undefined> {
-    return this.#isReleased ? Promise.reject(answered()) : this.#receive();
+    return this.#isReleased ? Promise.reject(ANSWERED) : this.#receive();
   }
 
   async #receive(): Promise<Uint8Array | undefined> {
@@ -240,10 +243,6 @@ function checkStartOfText([first, second]: Uint8Array): void {
   // Windows PowerShell saves files with this byte order mark by default.
   if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff))
     throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
-}
-
-function answered(): RingtideError {
-  return new RingtideError("NET_CLOSED", "the request was answered before its body was read");
 }
 
 function tooLong(maxBytes: number): RingtideError {

@@ -9,6 +9,7 @@ import {
   RingtideError,
   supports,
   type Timer,
+  withLateTimers,
 } from "@ringtide/common";
 import {
   executeQuery,
@@ -256,6 +257,8 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
 /** Executes the statements that return rows. */
 export class Queries {
   readonly #options: SessionServiceOptions;
+  /** Most queries end before any of their timers would be started. */
+  readonly #clock: Clock;
   readonly #gate: QueryGate;
   readonly #lastNames: ByteCache<unknown>;
   readonly running: RunningQueries;
@@ -264,6 +267,7 @@ export class Queries {
 
   constructor(options: SessionServiceOptions, gate: QueryGate) {
     this.#options = options;
+    this.#clock = withLateTimers(options.clock);
     this.#gate = gate;
     this.#lastNames = lastNamesCache(options.allQueriesMemoryBytes);
     this.running = new RunningQueries(options.cluster.self, options);
@@ -361,7 +365,7 @@ export class Queries {
   /** Calls `goOn` when the query is admitted. */
   async #begin<T>(asked: AskedQuery, goOn: (query: BegunQuery) => T | Promise<T>): Promise<T> {
     const { session, statement, request, now, watch } = asked;
-    const { clock } = this.#options;
+    const clock = this.#clock;
     const consistency = request.consistency ?? this.#options.defaultConsistency;
     const abort = new AbortController();
     try {
@@ -453,9 +457,9 @@ export class Queries {
   }
 
   #timeFor({ session, request }: AskedQuery, abort: AbortController): QueryTime {
-    const { clock, queryTimeoutMs, sessionTimeoutMs } = this.#options;
+    const { queryTimeoutMs, sessionTimeoutMs } = this.#options;
     return new QueryTime({
-      clock,
+      clock: this.#clock,
       timeoutMs: request.timeoutMs > 0 ? request.timeoutMs : queryTimeoutMs,
       unreadMs: sessionTimeoutMs,
       isCrowded: () => this.#gate.isCrowdedBy(session),

@@ -1,4 +1,4 @@
-import { type RequestId, RingtideError } from "@ringtide/common";
+import { ByteCache, type RequestId, RingtideError } from "@ringtide/common";
 import type { Principal } from "./access/principal.ts";
 import type { Dialect, DialectName } from "./dialects/dialect.ts";
 import { DIALECTS } from "./dialects/index.ts";
@@ -126,9 +126,11 @@ export interface OpenRequest {
   readonly dialect?: DialectName;
 }
 
+/** Each HTTP request has a session, and creating a format takes a fifth of the time of a small query. */
+const VALID_ZONES = new ByteCache<true>(16_384);
+
 function checkZone(zone: string): string {
-  // Each HTTP request has a session, and creating a format takes a tenth of the time of a small query.
-  if (zone === "UTC") return zone;
+  if (VALID_ZONES.get(zone) !== undefined) return zone;
   try {
     new Intl.DateTimeFormat("en", { timeZone: zone });
   } catch {
@@ -137,5 +139,6 @@ function checkZone(zone: string): string {
       `'${zone}' is not a time zone: use an IANA name or an offset like +08:00`,
     );
   }
+  VALID_ZONES.put(zone, true, 0);
   return zone;
 }

@@ -1,4 +1,4 @@
-import { asRingtideError, hasCode, Pacer, type RingtideError } from "@ringtide/common";
+import { asRingtideError, type Clock, hasCode, Pacer, type RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import type { Caller, EndpointHost, Session } from "@ringtide/session";
 import type { Statement } from "../ast.ts";
@@ -12,6 +12,8 @@ import type { Writer } from "./writer.ts";
 
 interface ExecutionParts {
   readonly host: EndpointHost;
+  /** Sets the timeouts of statements. */
+  readonly statementClock: Clock;
   readonly names: NamesCache;
   readonly caller: Caller;
   readonly asked: QueryRequest;
@@ -96,7 +98,7 @@ export class Execution {
 
   /** Returns the warnings of the statement. */
   async *#run(statement: Statement): AsyncGenerator<Uint8Array, readonly string[]> {
-    const { host, caller, asked, signal } = this.#parts;
+    const { statementClock, caller, asked, signal } = this.#parts;
     const { sessions } = caller.node;
     const handler = handlerOf(statement);
     // With an outdated integer type, INTO would store rounded values.
@@ -104,7 +106,7 @@ export class Execution {
     const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
     const text = shownText(statement, asked.text);
     const run = new StatementRun(text, {
-      clock: host.clock,
+      clock: statementClock,
       pacer: this.#pacer,
       sessions,
       session,

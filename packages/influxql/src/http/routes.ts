@@ -1,4 +1,4 @@
-import { Exclusive, inTurns, RingtideError } from "@ringtide/common";
+import { type Clock, Exclusive, inTurns, RingtideError, withLateTimers } from "@ringtide/common";
 import {
   type HttpRequest,
   type HttpResponse,
@@ -27,6 +27,7 @@ const MAX_WHOLE_BYTES = 128 * 1024;
 
 interface Shared {
   readonly host: EndpointHost;
+  readonly statementClock: Clock;
   readonly names: NamesCache;
   readonly prepared: PreparedQueries;
   readonly longQueries: Exclusive;
@@ -37,6 +38,7 @@ interface Shared {
 export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const shared = {
     host,
+    statementClock: withLateTimers(host.clock),
     names: new NamesCache(host.clock),
     prepared: new PreparedQueries(),
     longQueries: new Exclusive(),
@@ -72,7 +74,7 @@ export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
 }
 
 async function answer(
-  { host, names, prepared, longQueries, memory }: Shared,
+  { host, statementClock, names, prepared, longQueries, memory }: Shared,
   request: HttpRequest,
   caller: Caller,
 ): Promise<HttpResponse> {
@@ -87,7 +89,7 @@ async function answer(
   refuseWritesFromPages(request, statements);
   const hold = memory.account(caller.principal.name, request.signal);
   const writer = writerFor(asked, caller.node.cluster.record.precision, hold);
-  const execution = new Execution({ host, names, caller, asked, writer, signal: request.signal });
+  const execution = new Execution({ host, statementClock, names, caller, asked, writer, signal: request.signal });
   const pieces = execution.pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
   const first = await pieces.next().catch((error: unknown) => {
