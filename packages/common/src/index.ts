@@ -29,7 +29,7 @@ export * from "./policy-coverage.ts";
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
-export { encodedMessage, type ReadMessage, type UnencodedMessage } from "./read-message.ts";
+export { encodedMessage, type ReadMessage, type SentFragment, type UnencodedMessage } from "./read-message.ts";
 export { keepFirstOpen, ReopenedFiles } from "./reopened-files.ts";
 export {
   type DroppedOwner,

@@ -8,6 +8,9 @@ export interface UnencodedMessage {
 /** A part of a replica's response to a query. */
 export type ReadMessage = Uint8Array | UnencodedMessage;
 
-export function encodedMessage(message: ReadMessage): Uint8Array {
+/** The part of a query that a replica runs. Like a message, it is encoded only if it leaves the node. */
+export type SentFragment = Uint8Array | Pick<UnencodedMessage, "encode">;
+
+export function encodedMessage(message: ReadMessage | SentFragment): Uint8Array {
   return message instanceof Uint8Array ? message : message.encode();
 }

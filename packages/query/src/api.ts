@@ -7,6 +7,7 @@ import type {
   Precision,
   ReadMessage,
   RingtideError,
+  SentFragment,
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { Statement, TypeName } from "@ringtide/sql";
@@ -24,7 +25,7 @@ export interface QueryCluster {
    */
   run(
     group: GroupNumber,
-    fragment: Uint8Array,
+    fragment: SentFragment,
     options: {
       readonly deadline: Deadline;
       readonly signal: AbortSignal;

@@ -1,4 +1,4 @@
-import { type GroupNumber, RingtideError } from "@ringtide/common";
+import { type GroupNumber, RingtideError, type SentFragment } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { clusterOf, mixedQuery, openEngines } from "./fleet-support.ts";
@@ -22,7 +22,7 @@ const replicas = (rows: readonly number[], series = [SERIES, SERIES]) =>
 /** The first replica of each group hits corrupted data after this many messages. The second then takes over. */
 function damageAfter(messages: number, [first, second]: readonly [TestCluster, TestCluster]): TestCluster {
   const cluster = TestCluster.naive(SERIES, ["root.g"]);
-  cluster.run = async function* (group: GroupNumber, fragment: Uint8Array, options) {
+  cluster.run = async function* (group: GroupNumber, fragment: SentFragment, options) {
     const { damage } = options as { readonly damage?: readonly RingtideError[] };
     if (damage?.length === 1) {
       yield* second.run(group, fragment, options);

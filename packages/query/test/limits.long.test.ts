@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { encodedMessage, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { FragmentMemory, runFragment } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
@@ -206,7 +206,7 @@ describe("fragments", () => {
     const cluster = manyDevices(1, 10);
     const send = cluster.run.bind(cluster);
     cluster.run = (group, fragment, options) => {
-      fragments.push(fragment);
+      fragments.push(encodedMessage(fragment));
       return send(group, fragment, options);
     };
     await cluster.rows(sql);

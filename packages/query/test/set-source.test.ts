@@ -142,7 +142,7 @@ describe("a fragment for tag sets", () => {
     const [cluster, replica] = [clusterOf(engines), clusterOf(engines)];
     const sent: [Uint8Array, (bytes: Uint8Array) => unknown][] = [];
     cluster.run = async function* (group, fragment, options) {
-      sent.push([fragment, decodeFragment]);
+      sent.push([encodedMessage(fragment), decodeFragment]);
       for await (const message of replica.run(group, fragment, options)) {
         sent.push([encodedMessage(message), decodeMessage]);
         yield message;

@@ -1,4 +1,4 @@
-import type { Clock } from "@ringtide/common";
+import { type Clock, encodedMessage } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { FragmentMemory, runFragment } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
@@ -16,7 +16,7 @@ async function fragmentOf(sql: string): Promise<Uint8Array> {
   const run = cluster.run.bind(cluster);
   let sent = new Uint8Array(0);
   cluster.run = (group, fragment, options) => {
-    sent = fragment.slice();
+    sent = encodedMessage(fragment).slice();
     return run(group, fragment, options);
   };
   await cluster.rows(sql);

@@ -60,7 +60,8 @@ class Recorder {
     if (statement.kind === "select") await this.#explain({ kind: "explain", analyze: false, select: statement });
     const cluster = this.#newCluster();
     const run: QueryCluster["run"] = (group, fragment, options) => {
-      this.#add("requests", [`${group} ${Buffer.from(fragment).toString("base64")}`]);
+      const bytes = fragment instanceof Uint8Array ? fragment : fragment.encode();
+      this.#add("requests", [`${group} ${Buffer.from(bytes).toString("base64")}`]);
       return cluster.run(group, fragment, options);
     };
     const result = await this.#checkout.execute(statement, { ...cluster, run }, this.#query, this.#data);

@@ -9,6 +9,7 @@ import type {
   Precision,
   Random,
   ReadMessage,
+  SentFragment,
   SlotStrategy,
   ThreadPool,
 } from "@ringtide/common";
@@ -160,7 +161,7 @@ export interface ClusterOptions {
 
   /** Runs a query fragment on a replica. The query package implements this function, and sets `bufferedBytes`. */
   readonly runFragment: (
-    fragment: Uint8Array,
+    fragment: SentFragment,
     reader: EngineReader,
     signal: AbortSignal,
     progress: { bufferedBytes: () => number },

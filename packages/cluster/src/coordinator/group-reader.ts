@@ -12,6 +12,7 @@ import {
   type NodeId,
   type ReadMessage,
   RingtideError,
+  type SentFragment,
   sleep,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
@@ -93,7 +94,7 @@ interface GroupReaderParts {
 interface Fragment {
   readonly group: GroupNumber;
   readonly epoch: number;
-  readonly fragment: Uint8Array;
+  readonly fragment: SentFragment;
   /** The replica must confirm its leadership within this time. With 0, any replica serves the read from its state. */
   readonly confirmWithinMs: number;
   /** The longest wait for the first message of the result. */
@@ -124,7 +125,7 @@ export class GroupReader {
    * CONSISTENCY_UNAVAILABLE. `mid` does the same while a majority can confirm a leader, and otherwise reads from the
    * replica that has applied the most. `weak` prefers this node's replica.
    */
-  read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncIterable<ReadMessage> {
+  read(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): AsyncIterable<ReadMessage> {
     let begun: Begun | undefined;
     let first: Promise<IteratorResult<ReadMessage>> | undefined;
     const fail = (error: unknown): never => {
@@ -145,7 +146,7 @@ export class GroupReader {
     return { [Symbol.asyncIterator]: () => iterator };
   }
 
-  async #open(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun> {
+  async #open(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun> {
     const { resumes, signal } = options;
     const { clock, logger } = this.#parts.options.ports;
     if (resumes !== undefined && resumes.error.code !== "DISK_CORRUPT") {
@@ -172,7 +173,7 @@ export class GroupReader {
   }
 
   /** Returns undefined if the read is `weak`, or is `mid` and no leader has confirmed in time. */
-  #readConfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun | undefined> {
+  #readConfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun | undefined> {
     const { epoch, deadline, signal, damage } = options;
     const consistency = this.#parts.leaders.levelFor(group, options.consistency);
     if (consistency === "weak") return Promise.resolve(undefined);
@@ -193,7 +194,7 @@ export class GroupReader {
    * Reads from the first replica that responds. At `mid`, those that have applied the most come first; among equals,
    * this node's does. Each replica but the last gets half of the remaining time to start its result.
    */
-  async #readUnconfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun> {
+  async #readUnconfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun> {
     const { self, leaders, leaderCall, appliedIndexes } = this.#parts;
     const { deadline, signal, epoch, damage = [] } = options;
     const others = leaders.membersOf(group).filter((member) => member !== self);
@@ -249,7 +250,7 @@ export class GroupReader {
     const request = encodeMessage(ReadRequest, {
       group,
       epoch,
-      fragment,
+      fragment: encodedMessage(fragment),
       query,
       confirmWithinMs: wholeMs(confirmWithinMs),
       witnessedTerm: confirmedTerm(replicas.get(group)?.raft),

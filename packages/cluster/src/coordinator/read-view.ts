@@ -7,6 +7,7 @@ import {
   plainNode,
   type ReadMessage,
   type RetentionPolicy,
+  type SentFragment,
   slotOf,
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
@@ -72,7 +73,7 @@ export class ReadView {
    */
   run(
     group: GroupNumber,
-    fragment: Uint8Array,
+    fragment: SentFragment,
     options: Pick<FragmentOptions, "deadline" | "signal" | "damage" | "resumes">,
   ): AsyncIterable<ReadMessage> {
     const { consistency, onServed, query = 0 } = this.#how;

@@ -12,7 +12,7 @@ import { type MemoryBudget, type QueryPacer, throwIfAborted } from "../budget.ts
 import type { Findings } from "../findings.ts";
 import type { Fragment, ResolvedSeries } from "../model.ts";
 import { columnBytes, seriesBytes } from "../series.ts";
-import { encodeFragment } from "../wire/fragment.ts";
+import { UnencodedFragment } from "../wire/fragment.ts";
 import { decodeMessage, type Message } from "../wire/message.ts";
 import { type Continuation, continuationsOf, type DataMessage } from "./continuations.ts";
 
@@ -214,7 +214,9 @@ export class GroupStream {
   #ask(continuation: Continuation, resumes?: Resumption): Request {
     const { cluster, options, signal } = this.#run;
     const how = { deadline: options.deadline, signal, damage: this.#damage(), resumes };
-    const messages = cluster.run(this.#group, encodeFragment(continuation.fragment), how)[Symbol.asyncIterator]();
+    const messages = cluster
+      .run(this.#group, new UnencodedFragment(continuation.fragment), how)
+      [Symbol.asyncIterator]();
     return { ...continuation, messages, hasBegun: false, named: 0 };
   }
 

@@ -1,4 +1,12 @@
-import { type ByteCache, type Compute, hasWildcard, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
+import {
+  type ByteCache,
+  type Compute,
+  hasWildcard,
+  PathPattern,
+  RingtideError,
+  type SentFragment,
+  splitSeries,
+} from "@ringtide/common";
 import type { BlockCounts, EngineReader, Series } from "@ringtide/engine";
 import { seriesIn } from "@ringtide/sql";
 import { seriesTypeOf } from "@ringtide/tsfile";
@@ -35,8 +43,8 @@ export interface ScanThreads {
 export interface FragmentThreads extends ScanThreads {
   /** The work of one task, in decoded values. Reads with less stay on the event loop. */
   readonly taskValues: number;
-  /** The encoded fragment, which is cheaper to pass to a thread than its objects. */
-  readonly encoded: Uint8Array;
+  /** Threads get the fragment encoded, which is cheaper to pass than its objects. */
+  readonly sent: SentFragment;
   readonly blocks: BlockCounts | undefined;
 }
 

@@ -1,4 +1,12 @@
-import { asRingtideError, type Clock, msText, type ReadMessage, RingtideError, yieldTurn } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  msText,
+  type ReadMessage,
+  RingtideError,
+  type SentFragment,
+  yieldTurn,
+} from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { decodeRanges } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
@@ -28,7 +36,7 @@ interface FragmentHost {
 /** About 10 ms of work, which is long against the cost of passing it to a thread. */
 const TASK_VALUES = 2 ** 20;
 
-/** A larger fragment takes milliseconds to decode, and a local coordinator may have just encoded it, so yield first. */
+/** A larger fragment takes milliseconds to decode, so yield first. */
 const LONG_FRAGMENT_BYTES = 65_536;
 /** The callbacks of a fragment that has ended. */
 const ENDED = { giveUp: (): void => undefined, bufferedBytes: (): number => 0 };
@@ -40,14 +48,14 @@ const ENDED = { giveUp: (): void => undefined, bufferedBytes: (): number => 0 };
  * abort reason.
  */
 export async function* runFragment(
-  fragment: Uint8Array,
+  fragment: SentFragment,
   reader: EngineReader,
   signal: AbortSignal,
   { clock, memory, threads: pool }: FragmentHost,
   progress?: { bufferedBytes: () => number },
 ): AsyncGenerator<ReadMessage> {
   const pacer = new QueryPacer(clock, signal);
-  if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
+  if (fragment instanceof Uint8Array && fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
   const decoded = decodeFragment(fragment);
   const { user = "" } = decoded;
   memory.requireRoom(user, clock.monotonicMs());
@@ -59,7 +67,7 @@ export async function* runFragment(
   const read = fragmentReader(reader, decoded, blocks);
   const { selections, derived } = memory;
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
-  const threads = pool && { ...pool, taskValues, encoded: fragment, blocks };
+  const threads = pool && { ...pool, taskValues, sent: fragment, blocks };
   const findings = new Findings();
   const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads, findings };
   const release = reader.hold();

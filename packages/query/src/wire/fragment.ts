@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, type GroupNumber, RingtideError } from "@ringtide/common";
+import {
+  ByteReader,
+  ByteWriter,
+  encodedMessage,
+  type GroupNumber,
+  RingtideError,
+  type SentFragment,
+} from "@ringtide/common";
 import { areEncodedRanges } from "@ringtide/engine";
 import { AGGREGATES, type SchemaSearch } from "@ringtide/sql";
 import { commonEncoderVersion, type EncoderVersion, seriesTypeNamed, typeName } from "@ringtide/tsfile";
@@ -98,6 +105,21 @@ const IGNORES_QUOTES = 2;
 /** The name of the user follows these flags. */
 const HAS_USER = 4;
 
+/** Spares a replica on the coordinator's node the encoding. */
+export class UnencodedFragment {
+  readonly fragment: Fragment;
+  #bytes: Uint8Array | undefined;
+
+  constructor(fragment: Fragment) {
+    this.fragment = fragment;
+  }
+
+  encode(): Uint8Array {
+    this.#bytes ??= encodeFragment(this.fragment);
+    return this.#bytes;
+  }
+}
+
 export function encodeFragment(fragment: Fragment): Uint8Array {
   const out = new ByteWriter();
   const { visible, takesPoints, user } = fragment;
@@ -148,8 +170,9 @@ function encoderIn(input: ByteReader): EncoderVersion | undefined {
 }
 
 /** Throws FRAME_MALFORMED for bytes that `encodeFragment` did not write, and FORMAT_UNKNOWN for an unknown version. */
-export function decodeFragment(bytes: Uint8Array): Fragment {
-  const input = new ByteReader(bytes, "query fragment");
+export function decodeFragment(sent: SentFragment): Fragment {
+  if (sent instanceof UnencodedFragment) return sent.fragment;
+  const input = new ByteReader(encodedMessage(sent), "query fragment");
   const version = input.u8();
   const newest =
     PLAIN +

@@ -1,4 +1,4 @@
-import { type ErrorCode, type GroupNumber, type ReadMessage, RingtideError } from "@ringtide/common";
+import { type ErrorCode, type GroupNumber, type ReadMessage, RingtideError, type SentFragment } from "@ringtide/common";
 import type { QueryCluster } from "@ringtide/query";
 import { TestCluster } from "./test-cluster.ts";
 
@@ -20,7 +20,7 @@ export class FailingCluster extends TestCluster {
     this.#next = next;
   }
 
-  override async *run(group: GroupNumber, fragment: Uint8Array, options: RunOptions): AsyncGenerator<ReadMessage> {
+  override async *run(group: GroupNumber, fragment: SentFragment, options: RunOptions): AsyncGenerator<ReadMessage> {
     const failed = this.#failed.get(options.signal) ?? new Map<GroupNumber, number>();
     this.#failed.set(options.signal, failed);
     const failures = failed.get(group) ?? 0;

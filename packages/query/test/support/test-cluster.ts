@@ -9,6 +9,7 @@ import {
   Pacer,
   type PathPattern,
   type ReadMessage,
+  type SentFragment,
   slotOf,
 } from "@ringtide/common";
 import { createDisk, systemClock } from "@ringtide/common/node";
@@ -115,12 +116,13 @@ export class TestCluster implements QueryCluster {
 
   async *run(
     group: GroupNumber,
-    fragment: Uint8Array,
+    fragment: SentFragment,
     options: { readonly signal: AbortSignal },
   ): AsyncGenerator<ReadMessage> {
     const reader = this.readers.get(group);
     if (reader === undefined) throw new Error(`no group ${group}`);
-    for await (const message of runFragment(fragment.slice(), reader, options.signal, {
+    const sent = this.isLocal(group) ? fragment : encodedMessage(fragment).slice();
+    for await (const message of runFragment(sent, reader, options.signal, {
       clock: this.clock,
       memory: this.memory,
       threads: this.threads,

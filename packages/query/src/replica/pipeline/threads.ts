@@ -1,6 +1,6 @@
 /* Runs the parts of a large aggregate on worker threads, and merges their cells. */
 
-import { RingtideError } from "@ringtide/common";
+import { encodedMessage, RingtideError } from "@ringtide/common";
 import type { ScanPart, ScanTask } from "@ringtide/engine";
 import { throwIfAborted } from "../../budget.ts";
 import type { FragmentThreads, ReplicaContext } from "../resolve.ts";
@@ -99,7 +99,7 @@ async function runParts(
     queued.abort(new RingtideError("QUERY_CANCELLED", "the query no longer needs this task"));
   };
   // A view would be cloned with its whole buffer.
-  const fragment = new Uint8Array(threads.encoded);
+  const fragment = new Uint8Array(encodedMessage(threads.sent));
   const running: RunningTask[] = [];
   const mergeFirst = async (): Promise<void> => {
     const { task, paths, shapes, bytes, output } = running[0] as RunningTask;
