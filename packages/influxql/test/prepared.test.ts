@@ -33,7 +33,7 @@ it.each([
   "SELECT max(v) FROM cpu WHERE ((host = ?) OR host = ?) AND time >= ? GROUP BY time(1m), host",
   "SELECT v FROM cpu WHERE time > now() - ? AND v > - ? AND w = (?) LIMIT ?",
   "SELECT v FROM cpu WHERE host =~ /^(a ? b|c)$/ AND v = ? GROUP BY time(?) fill(?)",
-  "SELECT v FROM cpu WHERE a = ?; SELECT w + ? FROM (SELECT w FROM cpu WHERE b = ?) WHERE time < ?",
+  "SELECT w + ? FROM (SELECT w FROM cpu WHERE b = ?) WHERE time < ?",
 ])("a prepared %s has the tree of the parser", (template) => {
   const random = new SeededRandom(SEED);
   const prepared = new PreparedQueries();

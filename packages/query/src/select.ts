@@ -22,7 +22,7 @@ import { addKeyColumns } from "./operators/partition-columns.ts";
 import { watchResult } from "./operators/rounded-inputs.ts";
 import { addWindowEnds } from "./operators/window-ends.ts";
 import { mapBatches } from "./partitions.ts";
-import { planOf } from "./plan/plan.ts";
+import { planQuery, preparedQuery } from "./prepared-queries.ts";
 
 /**
  * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
@@ -107,11 +107,12 @@ async function runSelect(
   steps: WatchedSteps,
 ): Promise<OpenResult> {
   const { traces, takesSets, takesDevices, listsDevices, mixesDevices } = run.options;
-  const select = await binder.bind(run, runWithNotes);
-  const plan = await planOf(select, run);
+  const { select, plan, needsHints } = preparedQuery(binder, run) ?? (await planQuery(binder, run));
   const planned = await (explained !== undefined || traces === true
     ? runPlan(run, plan, NOTES_OBSERVER, steps)
-    : runWithHints(run, binder, plan));
+    : needsHints
+      ? runWithHints(run, binder, plan)
+      : runWithNotes(run, plan));
   if (explained !== undefined) return await explain(run, explained, steps, plan, planned);
   const { partitionKey, answer } = plan;
   const hasSets = hasTagSets({ select, plan });

@@ -1,3 +1,4 @@
+import { preparedKeyOf, setPreparedKey } from "@ringtide/sql";
 import { type ColumnBatch, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { Expression, Select } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
@@ -9,12 +10,15 @@ import { translate } from "./translate.ts";
 export async function* runSelect(select: Select, context: StatementContext): AsyncGenerator<Table> {
   const query = await queryOf(select, context);
   const names = measurementNames(query);
+  const key = names.length === 1 ? preparedKeyOf(select) : undefined;
   const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
   const isInteger = query.fields.map(({ type }) => type === "integer");
   for (const name of select.descending === true ? names.toReversed() : names) {
     if (context.pacer.isDue) await context.pacer.pace();
     const tree = query.fields.length === 0 ? undefined : translate(query, name, context);
     if (tree === undefined) continue;
+    // The translation depends on the names that exist, so only its plan is kept, and only while it stays the same.
+    if (key !== undefined) setPreparedKey(tree, key);
     const { columns: typed, batches } = await context.query(tree);
     const types = typed.map((column) => typeName(seriesTypeOf(column)));
     const asDoubles = query.fields.flatMap(({ expression, type }, at) =>

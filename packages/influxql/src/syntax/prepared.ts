@@ -6,17 +6,19 @@ import type { Expression, Select, Statement } from "../ast.ts";
 import { literalOf, PARENTHESES } from "./expressions.ts";
 
 export class PreparedQueries {
-  readonly #cache = new StatementCache<readonly Select[]>(copyParentheses);
+  readonly #cache = new StatementCache<Select>(copyParentheses);
 
   /** Returns undefined if the text must be parsed. */
   get(text: SplitText): readonly Statement[] | undefined {
-    return this.#cache.get(text);
+    const select = this.#cache.get(text);
+    return select && [select];
   }
 
   /** `statements` must have been parsed without bound parameters. */
   add(text: SplitText, statements: readonly Statement[]): void {
-    if (!statements.every((one) => one.kind === "select") || !this.#cache.isRepeated(text)) return;
-    this.#cache.put(text, { tree: statements, parameters: statements.flatMap(({ where }) => parametersIn(where)) });
+    const [tree] = statements;
+    if (statements.length === 1 && tree?.kind === "select" && this.#cache.isRepeated(text))
+      this.#cache.put(text, { tree, parameters: parametersIn(tree.where) });
   }
 }
 

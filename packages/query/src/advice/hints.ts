@@ -39,7 +39,7 @@ import { type CheckedSelect, type Edit, Preview, Probes, type Scope, sampleOf, w
 import { NOTES_OBSERVER, runWithNotes } from "./observer.ts";
 import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
 import { hintOnStateFilter } from "./state-filter-hint.ts";
-import { checkStatement } from "./warnings.ts";
+import { checkStatement, hasStatementChecks } from "./warnings.ts";
 
 /** How many values are searched for gaps, and how many series with gaps are then probed. */
 const MAX_INSPECTED_VALUES = 4096;
@@ -75,6 +75,11 @@ interface Inspection {
   readonly decreases: DecreaseObserver | undefined;
   /** True if the plan has run `withoutLookups`. */
   readonly owesLookups: boolean;
+}
+
+/** False if `runWithHints` has nothing to check for a statement, whatever its times and tag values. */
+export function mayNeedHints(select: SelectStatement): boolean {
+  return suspectsOf(select) !== undefined || hasStatementChecks(select);
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */

@@ -181,16 +181,29 @@ export async function notedBatches(
   select: BoundSelect,
   { columns, batches }: Rows,
 ): Promise<AsyncGenerator<ColumnBatch>> {
-  const { items, where } = select;
-  const { tagCondition } = select.parameters;
   const first = await batches.next();
   const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
+  const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
+  const hasAllKeys = set !== undefined && (select.partitionBy.length === 0 || !valuesOfSet(set).includes(""));
+  if (!hasAllSeries || !hasAllKeys || select.parameters.tagCondition === undefined)
+    await noteNamesOfSets(run, select, set, hasAllSeries);
+  return withFirst(first, batches);
+}
+
+/** `set` is the first one of the result. */
+async function noteNamesOfSets(
+  run: QueryRun,
+  select: BoundSelect,
+  set: string | undefined,
+  hasAllSeries: boolean,
+): Promise<void> {
+  const { items, where } = select;
+  const { tagCondition } = select.parameters;
   const paths = seriesInputOf(select).from;
   const named = [...items.map(({ expression }) => expression), where].flatMap(seriesIn);
   const textsOf = (some: readonly PathText[]) => [
     ...new Set(some.flatMap(({ text, isReference }) => (isReference ? [] : text))),
   ];
-  const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
   const measurements = items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
   // If the selected series exist, only a condition on other names can be why there are no rows.
   const selected = new Set(hasAllSeries ? textsOf(measurements) : []);
@@ -213,12 +226,16 @@ export async function notedBatches(
       run,
       paths.flatMap((path) => Array.from(selected, (name) => `${path}.${name}`)),
     );
-  return (async function* () {
-    try {
-      if (first.done !== true) yield first.value;
-      yield* batches;
-    } finally {
-      await batches.return(undefined);
-    }
-  })();
+}
+
+async function* withFirst(
+  first: IteratorResult<ColumnBatch>,
+  rest: AsyncGenerator<ColumnBatch>,
+): AsyncGenerator<ColumnBatch> {
+  try {
+    if (first.done !== true) yield first.value;
+    yield* rest;
+  } finally {
+    await rest.return(undefined);
+  }
 }

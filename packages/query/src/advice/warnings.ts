@@ -4,6 +4,7 @@
  */
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
+import { holdsValues } from "../bind/clauses.ts";
 import type { QueryRun } from "../coordinator/reply.ts";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import type { Note } from "../note.ts";
@@ -24,6 +25,11 @@ import {
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
 const STATEMENT_CHECKS: readonly StatementCheck[] = [hintOnLocfAtPoints, hintOnStoppedDevice, hintOnSubqueryColumns];
+
+/** True unless the form of a statement rules out all `STATEMENT_CHECKS`. */
+export function hasStatementChecks(select: SelectStatement): boolean {
+  return select.subquery !== undefined || holdsValues(select);
+}
 
 /** Returns the hints for a statement and its subqueries. */
 export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {

@@ -43,6 +43,7 @@ export class Binder {
   #facts: Facts = {};
   /** Whether the last attempt had `assumesFlat`, and whether that has failed. */
   #flat: "unused" | "assumed" | "failed" = "unused";
+  #hasLearned = false;
 
   constructor(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions, isExplained: boolean) {
     this.#cluster = cluster;
@@ -56,6 +57,11 @@ export class Binder {
   /** The statement as it is read now. */
   get statement(): SelectStatement {
     return this.#statement;
+  }
+
+  /** The query before `bind` completes it. Undefined if it depends on facts about the series. */
+  get withoutFacts(): BoundSelect | undefined {
+    return this.#hasLearned || this.#types.needsLookups ? undefined : this.#types.select;
   }
 
   /** The options for the run of the next attempt. */
@@ -92,6 +98,7 @@ export class Binder {
   /** Resolves if a new fact is worth another attempt. Otherwise it throws the error that the user should see. */
   async learnFrom(error: unknown): Promise<void> {
     const facts = this.#facts;
+    this.#hasLearned = true;
     const { select } = this.#types;
     // A type error may come from a series of a nested device, which the condition does not name.
     if (this.#flat === "assumed" && (error instanceof NestedDevices || isTypeError(error))) {
@@ -156,6 +163,7 @@ export class Binder {
   async #learnParents(paths: readonly string[]): Promise<boolean> {
     const parentPaths = await Catalog.ask(this.#cluster, this.#options, (catalog) => parentsAmong(paths, catalog));
     this.#facts = { parentPaths };
+    this.#hasLearned = true;
     return parentPaths.size > 0;
   }
 }

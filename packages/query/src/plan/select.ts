@@ -183,7 +183,7 @@ export function sourceOfDevices(from: readonly string[], items: readonly SelectI
 }
 
 /** Plans the range to read and its windows. `where` is the range of WHERE. */
-function timesOf(
+export function timesOf(
   { timeWindows, parameters }: BoundSelect,
   where: TimeRange,
   options: WindowOptions,
@@ -264,8 +264,11 @@ function seriesPatterns(path: string, select: BoundSelect, rules: DialectRules):
 }
 
 export function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {
-  const devices = new Set(patterns.flatMap(devicesOf));
-  return [...new Set(cluster.groupsOf(Array.from(devices, (device) => new PathPattern(device))))];
+  return [...new Set(cluster.groupsOf(devicePatternsOf(patterns)))];
+}
+
+export function devicePatternsOf(series: readonly string[]): readonly PathPattern[] {
+  return Array.from(new Set(series.flatMap(devicesOf)), (device) => new PathPattern(device));
 }
 
 function oneGroup(cluster: QueryCluster, series: readonly string[]): GroupNumber | undefined {

@@ -5,6 +5,7 @@
 
 import { ByteCache } from "@ringtide/common";
 import type { Place } from "../ast/ast.ts";
+import { setPreparedKey } from "./prepared-keys.ts";
 import { type Copier, copierOf, type OnCopy } from "./tree-copies.ts";
 
 /** A literal whose value does not influence the rest of the tree. */
@@ -97,7 +98,7 @@ export class StatementCache<Tree extends object> {
   get({ scope, parts, outline }: SplitText): Tree | undefined {
     const positions = this.#positions.get(outline);
     const entry = positions && this.#entries.get(keyOf(scope, parts, positions));
-    if (positions === undefined || entry?.copy === undefined) return entry?.tree;
+    if (positions === undefined || entry === undefined) return undefined;
     const nodes: object[] = [];
     const shifts = [0];
     for (let at = 0, offset = 0; nodes.length < positions.length; offset += (parts[at++] as string).length) {
@@ -109,7 +110,9 @@ export class StatementCache<Tree extends object> {
       nodes.push(node);
       shifts.push(offset + literal.length - place.offset - place.length);
     }
-    return entry.copy({ nodes, shifts }) as Tree;
+    const tree = (entry.copy?.({ nodes, shifts }) ?? entry.tree) as Tree;
+    setPreparedKey(tree, entry);
+    return tree;
   }
 
   /** Returns false for the first statement with its outline. Many never return, and are not worth their memory. */
