@@ -42,6 +42,7 @@ export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
 export { hasSeparator, skipInName, withQuotedEnd } from "./sql-names.ts";
 export { endOfQuoted, firstWordOf, hasInto, SqlScanner, skipBlank, trimSql } from "./sql-text.ts";
+export * from "./steps.ts";
 export * from "./time.ts";
 export { isTransient } from "./transient.ts";
 export * from "./ttls.ts";

@@ -1,4 +1,4 @@
-import { assert } from "@ringtide/common";
+import { assert, DrivenStream, flatMapped, itemsOf } from "@ringtide/common";
 import { type Column, type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
 import { keepRows } from "./columns.ts";
 import type { PartitionTags } from "./messages.ts";
@@ -168,23 +168,38 @@ export function* segmentsOf(
   }
 }
 
+function flatMapBatches(
+  batches: AsyncIterable<ColumnBatch>,
+  map: (batch: ColumnBatch) => Iterable<ColumnBatch>,
+): AsyncGenerator<ColumnBatch> {
+  return new DrivenStream(flatMapped(batches[Symbol.asyncIterator](), map));
+}
+
 /** Applies a function to each batch, and omits results without rows. */
-export async function* mapBatches(
+export function mapBatches(
   batches: AsyncIterable<ColumnBatch>,
   map: (batch: ColumnBatch) => ColumnBatch,
 ): AsyncGenerator<ColumnBatch> {
-  for await (const batch of batches) {
+  return flatMapBatches(batches, (batch) => {
     const result = map(batch);
-    if (result.rows > 0) yield result;
-  }
+    return result.rows > 0 ? [result] : [];
+  });
 }
 
 /** Like `mapBatches`, but passes on batches without rows. An aggregate needs them, because they name the empty devices. */
-export async function* mapKeepingEmpty(
+export function mapKeepingEmpty(
   batches: AsyncIterable<ColumnBatch>,
   map: (batch: ColumnBatch) => ColumnBatch,
 ): AsyncGenerator<ColumnBatch> {
-  for await (const batch of batches) yield batch.rows === 0 ? batch : map(batch);
+  return flatMapBatches(batches, (batch) => [batch.rows === 0 ? batch : map(batch)]);
+}
+
+/** Returns all batches of a stream whose first step was taken already. */
+export function withFirst(
+  first: IteratorResult<ColumnBatch>,
+  rest: AsyncIterator<ColumnBatch>,
+): AsyncGenerator<ColumnBatch> {
+  return new DrivenStream(itemsOf(rest, first));
 }
 
 /**

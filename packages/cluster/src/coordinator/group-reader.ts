@@ -3,17 +3,22 @@ import {
   asRingtideError,
   type Counter,
   type Deadline,
+  DrivenStream,
   eachWithin,
   encodedMessage,
   type GroupNumber,
   groupName,
   hasCode,
+  itemsOf,
   msText,
   type NodeId,
+  poll,
   type ReadMessage,
   RingtideError,
   type SentFragment,
+  type Stream,
   sleep,
+  waitFor,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
@@ -32,7 +37,7 @@ import {
 } from "./follower-confirmation.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
-import { LazyMessages, type Messages } from "./messages.ts";
+import type { Messages } from "./messages.ts";
 import { readConfirmed } from "./read-confirmed.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
@@ -126,24 +131,16 @@ export class GroupReader {
    * replica that has applied the most. `weak` prefers this node's replica.
    */
   read(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): AsyncIterable<ReadMessage> {
-    let begun: Begun | undefined;
-    let first: Promise<IteratorResult<ReadMessage>> | undefined;
-    const fail = (error: unknown): never => {
-      throw options.signal.aborted || begun === undefined ? error : metAt(begun.node, error);
-    };
-    // As with `for await`, the caller must wait for each message before it requests the next one or returns.
-    const iterator: AsyncIterator<ReadMessage> = {
-      next: () => {
-        if (begun !== undefined) return begun.rest.next().catch(fail);
-        first ??= this.#open(group, fragment, options).then((opened) => {
-          begun = opened;
-          return opened.first;
-        });
-        return first;
-      },
-      return: async () => (await begun?.rest.return(undefined)) ?? { done: true, value: undefined },
-    };
-    return { [Symbol.asyncIterator]: () => iterator };
+    return new DrivenStream(this.#messages(group, fragment, options));
+  }
+
+  *#messages(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Stream<ReadMessage> {
+    const { node, first, rest } = yield* waitFor(this.#open(group, fragment, options));
+    try {
+      yield* itemsOf(rest, first);
+    } catch (error) {
+      throw options.signal.aborted ? error : metAt(node, error);
+    }
   }
 
   async #open(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun> {
@@ -236,7 +233,7 @@ export class GroupReader {
           ? this.#readHere({ group, epoch, fragment, confirmWithinMs, node, query }, signal)
           : this.#readAt(node, asked, options);
       const messages = opened instanceof Promise ? await opened : opened;
-      return { node, isLeader: confirmWithinMs > 0, first: await messages.next(), rest: messages };
+      return { node, isLeader: confirmWithinMs > 0, first: await poll(messages), rest: messages };
     } catch (error) {
       throw hasCode(error, "DISK_CORRUPT") ? metAt(node, error) : error;
     }
@@ -330,13 +327,19 @@ export class GroupReader {
     return readConfirmed({ raft, clock, timeoutMs, signal }, (ended) => this.#run(asked, ended));
   }
 
-  #run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): Messages {
+  #run(asked: LocalFragment, signal: AbortSignal): Messages {
+    return new DrivenStream(this.#listedRun(asked, signal));
+  }
+
+  *#listedRun({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): Stream<ReadMessage> {
     const running = { node, query, bufferedBytes: () => 0 };
-    const open = () => {
-      this.running.add(running);
-      return this.#parts.options.runFragment(fragment, this.storageOf(group, epoch), signal, running);
-    };
-    return new LazyMessages(open, () => this.running.delete(running));
+    this.running.add(running);
+    try {
+      const messages = this.#parts.options.runFragment(fragment, this.storageOf(group, epoch), signal, running);
+      yield* itemsOf(messages[Symbol.asyncIterator]());
+    } finally {
+      this.running.delete(running);
+    }
   }
 
   /** Returns this node's replica. Throws unless it has caught up and is in this epoch. */

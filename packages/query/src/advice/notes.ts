@@ -8,7 +8,7 @@ import { addNote, hintOnKeys, noMatch, noteOn, withoutSeries } from "../coordina
 import type { QueryRun } from "../coordinator/reply.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
 import { type Note, plainNote } from "../note.ts";
-import { partitioned } from "../partitions.ts";
+import { partitioned, withFirst } from "../partitions.ts";
 import { replicaKeyOf } from "../plan/keys.ts";
 import { leafSeries } from "../plan/range.ts";
 import { isExact, type MatchedSeries, missingNames } from "../series.ts";
@@ -226,16 +226,4 @@ async function noteNamesOfSets(
       run,
       paths.flatMap((path) => Array.from(selected, (name) => `${path}.${name}`)),
     );
-}
-
-async function* withFirst(
-  first: IteratorResult<ColumnBatch>,
-  rest: AsyncGenerator<ColumnBatch>,
-): AsyncGenerator<ColumnBatch> {
-  try {
-    if (first.done !== true) yield first.value;
-    yield* rest;
-  } finally {
-    await rest.return(undefined);
-  }
 }

@@ -3,8 +3,11 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
+  poll,
   type ReadMessage,
   RingtideError,
+  type Steps,
+  waitFor,
 } from "@ringtide/common";
 import { NEWEST_ENCODER_VERSION, sliceBatch } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ReadBlocks, Resumption } from "../api.ts";
@@ -58,7 +61,7 @@ export class GroupStream {
   #request: Request;
   /** The continuations that follow the current request. */
   #waiting: Continuation[] = [];
-  #ahead: Promise<Step> | undefined;
+  #ahead: Step | Promise<Step> | undefined;
   #hasAllSeries = false;
   #last: DataMessage | undefined;
   #rows = 0;
@@ -73,12 +76,12 @@ export class GroupStream {
   }
 
   /** Returns the next message, or undefined at the end. Throws FRAME_MALFORMED if it is of another kind. */
-  async next<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }> | undefined> {
-    const { options, budget, pacer } = this.#run;
+  *next<Kind extends Message["kind"]>(kind: Kind): Steps<Extract<Message, { kind: Kind }> | undefined> {
+    const { options, budget } = this.#run;
     for (;;) {
       throwIfAborted(options.signal);
       if (this.#isEnded || this.#rows === this.#request.maxRows) return undefined;
-      const step = await (this.#ahead ?? this.#pull());
+      const step = yield* waitFor(this.#ahead ?? this.#pull());
       this.#ahead = undefined;
       throwIfAborted(options.signal);
       if (this.#isEnded) return undefined;
@@ -92,7 +95,7 @@ export class GroupStream {
         if (message?.kind === kind) return message as Extract<Message, { kind: Kind }>;
         if (message !== undefined)
           throw new RingtideError("FRAME_MALFORMED", `group ${this.#group} sent ${message.kind} instead of ${kind}`);
-        if (pacer.isDue) await pacer.pace();
+        yield;
       }
     }
   }
@@ -101,7 +104,8 @@ export class GroupStream {
   discard(): void {
     const { budget } = this.#run;
     for (const series of this.series.splice(0)) budget.release(this.#bytesOf(series));
-    this.#ahead = this.#ahead?.then((step) => {
+    if (this.#ahead === undefined) return;
+    this.#ahead = Promise.resolve(this.#ahead).then((step) => {
       if ("message" in step) budget.release(step.message?.length ?? 0);
       return { message: undefined };
     });
@@ -220,15 +224,23 @@ export class GroupStream {
     return { ...continuation, messages, hasBegun: false, named: 0 };
   }
 
-  /** Never rejects: an error is stored until the message is requested. */
-  #pull(): Promise<Step> {
-    return this.#request.messages.next().then(
-      (next) => (next.done === true ? { message: undefined } : this.#charge(next.value)),
-      (error: unknown) => ({ error }),
-    );
+  /** Never fails: an error is stored until the message is requested. */
+  #pull(): Step | Promise<Step> {
+    try {
+      const next = poll(this.#request.messages);
+      if (!(next instanceof Promise)) return this.#charge(next);
+      return next.then(
+        (arrived) => this.#charge(arrived),
+        (error: unknown) => ({ error }),
+      );
+    } catch (error) {
+      return { error };
+    }
   }
 
-  #charge(message: ReadMessage): Step {
+  #charge(next: IteratorResult<ReadMessage>): Step {
+    if (next.done === true) return { message: undefined };
+    const message = next.value;
     try {
       this.#run.budget.reserve(message.length);
     } catch (error) {

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, DrivenStream } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { type NameStyle, nameOfItem } from "../expressions/name.ts";
@@ -55,8 +55,8 @@ export function readSets(
     recordLargeIntegers(values, layout.columns[at], run.findings);
   const plan = { descending, reversesSets, maxRows, hasPartials, types: typesOf(layout), tags, beforeConversion };
   const context = { source, findings: run.findings };
-  const batches = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs, context));
-  return { columns: outputs.map(({ column }) => column), batches };
+  const merging = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs, context));
+  return { columns: outputs.map(({ column }) => column), batches: new DrivenStream(merging, run.pacer) };
 }
 
 /** A statement that was translated for integers would cut off the fractions. */

@@ -1,4 +1,13 @@
-import { abortWith, asRingtideError, type GroupNumber, hasCode, RingtideError, within } from "@ringtide/common";
+import {
+  abortWith,
+  asRingtideError,
+  drive,
+  type GroupNumber,
+  hasCode,
+  RingtideError,
+  type Steps,
+  within,
+} from "@ringtide/common";
 import { type ColumnBatch, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import {
   type DialectRules,
@@ -292,7 +301,7 @@ export class GroupReply {
 
   async readSeries(): Promise<void> {
     for (;;) {
-      const message = await this.#stream.next("series");
+      const message = await drive(this.#stream.next("series"), this.#pacer);
       if (message === undefined) {
         throw new RingtideError(
           "FRAME_MALFORMED",
@@ -314,7 +323,7 @@ export class GroupReply {
   /** Returns the rows that nextRows will return. */
   async peekRows(): Promise<RowsMessage | undefined> {
     if (this.#peeked !== undefined) return this.#peeked;
-    const message = await this.#stream.next("rows");
+    const message = await drive(this.#stream.next("rows"), this.#pacer);
     if (message === undefined) return undefined;
     if (this.#namesColumns && message.columns === undefined && message.device !== this.#device) {
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
@@ -325,14 +334,14 @@ export class GroupReply {
   }
 
   async nextDevices(): Promise<DevicesMessage | undefined> {
-    const message = await this.#stream.next("devices");
+    const message = await drive(this.#stream.next("devices"), this.#pacer);
     if (message === undefined) return undefined;
     if (this.#namesColumns && message.parts.some(({ columns }) => columns === undefined))
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     return message;
   }
 
-  nextSets(): Promise<SetsMessage | undefined> {
+  nextSets(): Steps<SetsMessage | undefined> {
     return this.#stream.next("sets");
   }
 

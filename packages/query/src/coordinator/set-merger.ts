@@ -1,6 +1,6 @@
 /* Merges the groups' rows of tag sets by set, time and device. */
 
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, drive, type Steps, type Stream } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -21,7 +21,7 @@ import { rowsPerBatch } from "../operators/merge.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { comparePaths } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
-import { paced, type Work } from "../work.ts";
+import type { Work } from "../work.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 import { DeviceRanks, MergedTags, ReceivedDevices, RenderedTags } from "./set-devices.ts";
 
@@ -124,11 +124,11 @@ class Cursor implements Place {
   }
 
   /** Leaves `set` undefined at the end of the response. After a failover, it skips the rows that were already sent. */
-  async refill(): Promise<void> {
+  *refill(): Steps<void> {
     const message: SetsMessage | undefined = this.message;
     const last = message && { message, run: message.sets.length - 1, row: message.batch.rows - 1 };
     while (this.set === undefined) {
-      const received = await this.#group.reply.nextSets();
+      const received = yield* this.#group.reply.nextSets();
       if (received === undefined) return;
       const next = this.devices.complete(received);
       this.#check(next.batch);
@@ -175,12 +175,12 @@ class Cursor implements Place {
 }
 
 /** Holds one message per group. */
-export async function* mergeSets(
+export function* mergeSets(
   { pacer, budget }: QueryRun,
   groups: readonly GroupSets[],
   plan: MergePlan,
   finish: (merged: MergedRows) => PartitionedBatch,
-): AsyncGenerator<PartitionedBatch> {
+): Stream<PartitionedBatch> {
   const rendered = new RenderedTags(budget);
   const cursors = groups.map(
     (group, at) => new Cursor(at, group, plan, new ReceivedDevices(group.reply.group, plan.tags, budget, rendered)),
@@ -189,14 +189,16 @@ export async function* mergeSets(
   try {
     for (let open = cursors; ; ) {
       const refills = open.filter(({ set }) => set === undefined).map((cursor) => cursor.refill());
-      await (refills.length === 1 ? refills[0] : Promise.all(refills));
+      // The failure of one group must not wait for the response of another.
+      if (refills.length === 1) yield* refills[0] as Steps<void>;
+      else yield Promise.all(refills.map(async (refill) => await drive(refill, pacer)));
       open = open.filter(({ set }) => set !== undefined);
       if (open.length === 0) return;
       const ranking = merger.rank(open);
-      if (ranking !== undefined) await paced(ranking, pacer);
+      if (ranking !== undefined) yield* ranking;
       const batch = merger.take(open);
       if (batch.partitions.length > 0) yield finish(batch);
-      if (pacer.isDue) await pacer.pace();
+      yield;
     }
   } finally {
     rendered.release();

@@ -1,4 +1,4 @@
-import { firstWhere } from "@ringtide/common";
+import { DrivenStream, firstWhere, flatMapped, type Stream, withPauses } from "@ringtide/common";
 import { type ColumnBatch, columnAt, sliceBatch, takeColumn, takeRows, timeAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { batchBytes, rowsToRepeat, spreadColumn } from "../columns.ts";
@@ -10,6 +10,7 @@ import {
   partitioned,
   splitBatch,
   startOf,
+  withFirst,
 } from "../partitions.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { type WindowGrid, windowGrid } from "./window-grid.ts";
@@ -33,7 +34,7 @@ async function* windowsOfGroup(
   const first = await batches.next();
   if (first.done === true) return;
   const maxRows = rowsToRepeat(batchBytes(takeRows(first.value, Uint32Array.of(0))));
-  for await (const windows of addEmptyWindows(prepended(first.value, batches), step, pacer))
+  for await (const windows of addEmptyWindows(withFirst(first, batches), step, pacer))
     for (const batch of splitBatch(windows, maxRows)) {
       const firstRow = new Uint32Array(batch.rows);
       const columns = batch.columns.map((column, at) =>
@@ -43,31 +44,22 @@ async function* windowsOfGroup(
     }
 }
 
-async function* prepended(first: ColumnBatch, rest: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
-  yield first;
-  yield* rest;
-}
-
 /** Adds a row of nulls for each window in which a partition has no row. The input has at most one row for each. */
-async function* addEmptyWindows(
-  batches: AsyncIterable<ColumnBatch>,
+function addEmptyWindows(
+  batches: AsyncIterator<ColumnBatch>,
   step: EmptyWindowsStep,
   pacer: QueryPacer,
 ): AsyncGenerator<PartitionedBatch> {
-  const windows = new AllWindows(step);
+  return new DrivenStream(allWindowsOf(batches, new AllWindows(step)), pacer);
+}
+
+function* allWindowsOf(batches: AsyncIterator<ColumnBatch>, windows: AllWindows): Stream<PartitionedBatch> {
   let last: PartitionedBatch | undefined;
-  for await (const input of batches) {
-    const batch = partitioned(input);
-    last = batch;
-    for (const made of windows.of(batch)) {
-      if (pacer.isDue) await pacer.pace();
-      yield made;
-    }
-  }
-  for (const made of last === undefined ? [] : windows.end(last)) {
-    if (pacer.isDue) await pacer.pace();
-    yield made;
-  }
+  yield* flatMapped(batches, (batch) => {
+    last = partitioned(batch);
+    return windows.of(last);
+  });
+  if (last !== undefined) yield* withPauses(windows.end(last));
 }
 
 /** The labels of the consecutive windows [from, to), which are in one era. */

@@ -1,10 +1,14 @@
 import {
   asRingtideError,
   type Clock,
+  DrivenStream,
+  flatMapped,
+  forEachItem,
   msText,
   type ReadMessage,
   RingtideError,
   type SentFragment,
+  type Stream,
   yieldTurn,
 } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
@@ -47,15 +51,30 @@ const ENDED = { giveUp: (): void => undefined, bufferedBytes: (): number => 0 };
  * FORMAT_UNKNOWN for an invalid fragment, QUERY_TOO_LARGE, OVERLOADED if the node's query memory is exhausted, or the
  * abort reason.
  */
-export async function* runFragment(
+export function runFragment(
   fragment: SentFragment,
   reader: EngineReader,
   signal: AbortSignal,
-  { clock, memory, threads: pool }: FragmentHost,
+  host: FragmentHost,
   progress?: { bufferedBytes: () => number },
 ): AsyncGenerator<ReadMessage> {
-  const pacer = new QueryPacer(clock, signal);
-  if (fragment instanceof Uint8Array && fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
+  const pacer = new QueryPacer(host.clock, signal);
+  return new DrivenStream(fragmentMessages(fragment, reader, { signal, pacer, progress }, host), pacer);
+}
+
+interface FragmentCall {
+  readonly signal: AbortSignal;
+  readonly pacer: QueryPacer;
+  readonly progress: { bufferedBytes: () => number } | undefined;
+}
+
+function* fragmentMessages(
+  fragment: SentFragment,
+  reader: EngineReader,
+  { signal, pacer, progress }: FragmentCall,
+  { clock, memory, threads: pool }: FragmentHost,
+): Stream<ReadMessage> {
+  if (fragment instanceof Uint8Array && fragment.length > LONG_FRAGMENT_BYTES) yield yieldTurn(clock);
   const decoded = decodeFragment(fragment);
   const { user = "" } = decoded;
   memory.requireRoom(user, clock.monotonicMs());
@@ -71,8 +90,9 @@ export async function* runFragment(
   const findings = new Findings();
   const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads, findings };
   const release = reader.hold();
-  const results = decoded.reportsFindings === true ? withFindings(messagesOf(context), findings) : messagesOf(context);
-  const messages = blocks === undefined ? results : withCounts(results, blocks);
+  const rows = messagesOf(context);
+  const results = decoded.reportsFindings === true ? new DrivenStream(withFindings(rows, findings)) : rows;
+  const messages = blocks === undefined ? results : new DrivenStream(withCounts(results, blocks));
   let isGivenUp = false;
   const giveUp = () => {
     isGivenUp = true;
@@ -80,16 +100,16 @@ export async function* runFragment(
     messages.return(undefined).catch(() => undefined); // the next read reports the error
   };
   const rest = { sinceMs: 0, giveUp };
+  function* send(message: ReadMessage): Stream<ReadMessage> {
+    throwIfAborted(signal);
+    rest.sinceMs = clock.monotonicMs();
+    memory.resting.add(rest);
+    yield message;
+    memory.resting.delete(rest);
+    if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
+  }
   try {
-    for await (const message of messages) {
-      throwIfAborted(signal);
-      rest.sinceMs = clock.monotonicMs();
-      memory.resting.add(rest);
-      yield message;
-      memory.resting.delete(rest);
-      if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
-      if (pacer.isDue) await pacer.pace();
-    }
+    yield* forEachItem(messages, send);
   } catch (error) {
     throwIfAborted(signal);
     throw asRingtideError(error);
@@ -132,24 +152,21 @@ function evictedError(unreadMs: number): RingtideError {
 }
 
 /** Sends the block counts last, and before each message because the coordinator may stop after the first rows. */
-async function* withCounts(messages: AsyncGenerator<ReadMessage>, blocks: BlockCounts): AsyncGenerator<ReadMessage> {
-  for await (const message of messages) {
-    yield encodeCounts(blocks);
-    yield message;
-  }
+function* withCounts(messages: AsyncGenerator<ReadMessage>, blocks: BlockCounts): Stream<ReadMessage> {
+  yield* flatMapped(messages, (message) => [encodeCounts(blocks), message]);
   yield encodeCounts(blocks);
 }
 
 /** Sends findings before the rows that they concern, because the coordinator may stop after any message. */
-async function* withFindings(messages: AsyncGenerator<ReadMessage>, { all }: Findings): AsyncGenerator<ReadMessage> {
+function* withFindings(messages: AsyncGenerator<ReadMessage>, { all }: Findings): Stream<ReadMessage> {
   let sent = 0;
-  for await (const message of messages) {
-    const unsent = all.slice(sent);
+  const unsent = (): readonly ReadMessage[] => {
+    const from = sent;
     sent = all.length;
-    if (unsent.length > 0) yield* encodeFindings(unsent);
-    yield message;
-  }
-  if (all.length > sent) yield* encodeFindings(all.slice(sent));
+    return from === sent ? [] : Array.from(encodeFindings(all.slice(from)));
+  };
+  yield* flatMapped(messages, (message) => [...unsent(), message]);
+  yield* unsent();
 }
 
 function messagesOf(context: ReplicaContext): AsyncGenerator<ReadMessage> {

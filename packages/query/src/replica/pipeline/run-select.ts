@@ -3,7 +3,16 @@
  *
  *   fragment → select → scan → filter → aggregate or reorder → encode
  */
-import type { ReadMessage } from "@ringtide/common";
+import {
+  DrivenStream,
+  drive,
+  forEachItem,
+  itemsOf,
+  type ReadMessage,
+  type Steps,
+  type Stream,
+  waitFor,
+} from "@ringtide/common";
 import type { StatisticsBatch, TimeRange } from "@ringtide/engine";
 import { sliceBatch } from "@ringtide/tsfile";
 import type { CellBounds } from "../../operators/aggregation.ts";
@@ -30,26 +39,31 @@ const FEW_DEVICES = 1000;
 /** The first device alone is no sample: it may be new or idle. */
 const SAMPLE_PASSES = 2;
 
-export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<ReadMessage> {
-  const { pacer } = context;
-  const selection = await select(context, operation);
+export function runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<ReadMessage> {
+  return new DrivenStream(selectMessages(context, operation), context.pacer);
+}
+
+function* selectMessages(context: ReplicaContext, operation: SelectOperation): Stream<ReadMessage> {
+  const selection = yield* waitFor(select(context, operation));
   checkSeriesCount(selection.named.length, context.fragment.maxSeries);
-  // These loops avoid `yield*`, which wraps each step of a plain generator in several promises.
-  for (const message of encodeSeries(selection.named, selection.seriesCount)) yield message;
+  yield* encodeSeries(selection.named, selection.seriesCount);
 
   const plan = selection.plan();
   const reader = new PassReader(context, plan);
-  for (let { list } = plan; list !== undefined; list = plan.laterLists && (await plan.laterLists.next()).value) {
+  for (
+    let { list } = plan;
+    list !== undefined;
+    list = plan.laterLists && (yield* waitFor(plan.laterLists.next())).value
+  ) {
     for (const pass of reader.passesOver(list)) {
-      // A scan yields only after it has worked for a while itself, so many short scans never would.
-      if (pacer.isDue) await pacer.pace();
-      for (const _ of reader.compileShapes(pass)) if (pacer.isDue) await pacer.pace();
-      if (reader.canStream(pass)) yield* reader.stream(pass);
-      else
-        for (const batch of await reader.buffer(pass)) for (const message of reader.encode(pass, batch)) yield message;
+      // A scan pauses only after it has worked for a while itself, so many short scans never would.
+      yield;
+      yield* reader.compileShapes(pass);
+      if (reader.canStream(pass)) yield* itemsOf(reader.stream(pass));
+      else for (const batch of yield* reader.buffer(pass)) yield* reader.encode(pass, batch);
     }
     if (reader.isDone) return;
-    for (const message of list.encoder.finish()) yield message;
+    yield* list.encoder.finish();
   }
 }
 
@@ -149,7 +163,7 @@ class PassReader {
     }
   }
 
-  buffer(pass: Pass): Promise<Iterable<ResultBatch>> {
+  buffer(pass: Pass): Steps<Iterable<ResultBatch>> {
     const { aggregation } = this.#plan;
     return aggregation === undefined ? this.#reorder(pass) : this.#aggregate(pass, aggregation);
   }
@@ -183,8 +197,8 @@ class PassReader {
     return { ...this.#scanOf(pass, pass.positions), descending: pass.descending, maxRows };
   }
 
-  async #reorder(pass: Pass): Promise<Iterable<ResultBatch>> {
-    const { pacer, budget } = this.#context;
+  *#reorder(pass: Pass): Steps<Iterable<ResultBatch>> {
+    const { budget } = this.#context;
     const scan = this.#rowScanOf(pass);
     const buffer = new RowBuffer(pass, scan.shapes, this.#remainingPartitionRows);
     const beforeRows = this.#readRows;
@@ -195,14 +209,14 @@ class PassReader {
       // An unordered scan begins with the oldest file, whose rows a descending pass would buffer in vain.
       isUnordered: scan.maxRows === undefined && !pass.descending,
     };
-    await this.#scan({ ...scan, ...hints }, (batch) => buffer.add(batch as FilteredBatch));
-    const order = await paced(buffer.sort(), pacer);
+    yield* this.#scan({ ...scan, ...hints }, (batch) => buffer.add(batch as FilteredBatch));
+    const order = yield* buffer.sort();
     // The scan has also returned rows of the devices that were left to the next pass.
     this.#readRows = beforeRows + order.length;
     return buffer.results(order.subarray(0, this.#remainingRows), maxMessageBytes(budget));
   }
 
-  async #aggregate(pass: Pass, { grid, pivot, keepsEmptyWindows }: PlannedAggregation): Promise<Iterable<ResultBatch>> {
+  *#aggregate(pass: Pass, { grid, pivot, keepsEmptyWindows }: PlannedAggregation): Steps<Iterable<ResultBatch>> {
     const { fragment, budget } = this.#context;
     const buffer = new CellBuffer(grid, this.#boundsOf(pass));
     const { from, to } = buffer.bounds;
@@ -210,7 +224,11 @@ class PassReader {
     if (pivot === undefined) {
       const scan = this.#scanOf(pass, range);
       const partitionOf = pass.list.partitionOf.subarray(pass.first, pass.end);
-      await this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: pass.endPartition - pass.partition });
+      yield* this.#aggregateScan(pass, buffer, {
+        ...scan,
+        partitionOf,
+        partitions: pass.endPartition - pass.partition,
+      });
       return partitionedResults(buffer, pass, scan.shapes, {
         keepsEmptyWindows,
         maxPartitionRows: this.#remainingPartitionRows,
@@ -219,27 +237,34 @@ class PassReader {
       });
     }
     const kinds = new Map<DeviceKind, number>();
-    for await (const devices of pivot.allLists?.() ?? [pass.list]) {
+    const aggregate = (devices: DeviceList): Steps<void> => {
       const partitionOf = numberKinds(devices.kinds, kinds);
       const scan = this.#scanOf(pass, range, devices);
-      await this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: kinds.size });
-    }
+      return this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: kinds.size });
+    };
+    const lists = pivot.allLists?.();
+    yield* lists === undefined ? aggregate(pass.list) : forEachItem(lists[Symbol.asyncIterator](), aggregate);
     return pivotedResults(buffer, pivot, kinds, this.#plan.shapeOf, {
       descending: pass.descending,
       maxTextBytes: maxMessageBytes(budget),
     });
   }
 
-  async #aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Promise<void> {
+  *#aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Steps<void> {
     const fit = (): void => this.#fitCells(pass, buffer);
-    const scanHere = (scan: AggregatedScan): Promise<void> =>
+    const aggregateHere = (scan: AggregatedScan): Steps<void> =>
       this.#scan({ ...scan, ...buffer.hintsFor(scan) }, (batch) => afterEachStep(buffer.add(batch, scan), fit));
+    const scanHere = async (scan: AggregatedScan): Promise<void> =>
+      await drive(aggregateHere(scan), this.#context.pacer);
     if (isEmptyRange(all.range) || all.paths.length === 0) return;
-    const rest = needsOnlyFirstTime(all, buffer) ? await this.#aggregateFirstPoint(buffer, all) : all;
+    const rest = needsOnlyFirstTime(all, buffer) ? yield* waitFor(this.#aggregateFirstPoint(buffer, all)) : all;
     if (isEmptyRange(rest.range)) return;
-    if (!this.#plan.needsOnlyLast && (await aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
+    if (
+      !this.#plan.needsOnlyLast &&
+      (yield* waitFor(aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
+    )
       this.#readRows = Number.POSITIVE_INFINITY;
-    else await scanHere(rest);
+    else yield* aggregateHere(rest);
   }
 
   /**
@@ -278,17 +303,15 @@ class PassReader {
     };
   }
 
-  async #scan(all: DeviceScan, add: (batch: FilteredBatch | StatisticsBatch) => Work<void>): Promise<void> {
-    const { pacer } = this.#context;
+  #scan(all: DeviceScan, add: (batch: FilteredBatch | StatisticsBatch) => Work<void>): Steps<void> {
     // The engine cannot wait while it passes last points, so their small batches are added without pauses.
     const batches = this.#plan.needsOnlyLast
       ? scanLastPoints(this.#context, all, (batch) => void Array.from(add(batch)))
       : scanDevices(this.#context, all);
-    for await (const batch of batches) {
+    return forEachItem(batches, (batch) => {
       if (batch.kind === "rows") this.#readRows += rowsInRuns(batch.runs);
-      for (const _ of add(batch)) if (pacer.isDue) await pacer.pace();
-      if (pacer.isDue) await pacer.pace();
-    }
+      return add(batch);
+    });
   }
 }
 
