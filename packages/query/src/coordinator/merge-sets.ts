@@ -1,4 +1,4 @@
-import { RingtideError, DrivenStream } from "@ringtide/common";
+import { DrivenStream, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { type NameStyle, nameOfItem } from "../expressions/name.ts";

@@ -1,6 +1,6 @@
 /* Merges the groups' rows of tag sets by set, time and device. */
 
-import { RingtideError, drive, type Steps, type Stream } from "@ringtide/common";
+import { drive, RingtideError, type Steps, type Stream } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
