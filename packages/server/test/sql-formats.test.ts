@@ -69,6 +69,7 @@ const VALUES: readonly (readonly [SeriesType, fc.Arbitrary<Value>])[] = [
   [SeriesType.BOOLEAN, fc.boolean()],
   [SeriesType.INT32, integers(32)],
   [SeriesType.INT64, fc.oneof(integers(64), fc.constantFrom(2n ** 53n + 1n, -(2n ** 53n) - 1n, 2n ** 31n, 10n ** 9n))],
+  [SeriesType.INT64, fc.oneof({ arbitrary: fc.bigInt(-1n, 1000n), weight: 9 }, fc.constant(2n ** 32n + 5n))],
   [SeriesType.FLOAT, fc.oneof(fc.float(), decimals, quotients)],
   [SeriesType.DOUBLE, fc.oneof(fc.double(), decimals, quotients, fc.constantFrom(0, -0, 1e21, 1e-6, 999_999.9995))],
   [SeriesType.TEXT, texts],
@@ -81,7 +82,7 @@ const ROWS = 40;
 const ofRows = <T>(one: fc.Arbitrary<T>) => fc.array(one, { minLength: ROWS, maxLength: ROWS });
 const columns = fc.oneof(
   ...VALUES.map(([type, values]) =>
-    ofRows(fc.option(values, { freq: 20 })).map((all) => ({ type, column: columnFromValues(type, all) })),
+    fc.oneof(ofRows(values), ofRows(fc.option(values))).map((all) => ({ type, column: columnFromValues(type, all) })),
   ),
 );
 const styles = fc.record<ResultStyle>({

@@ -10,6 +10,7 @@ import {
   writeInteger,
   writeJsonText,
   writeSmall,
+  writeSmallInt64s,
 } from "./plain-values.ts";
 import { TagColumn } from "./tag-column.ts";
 import { type TagForm, tagTextsOf } from "./tag-texts.ts";
@@ -73,6 +74,8 @@ class Field {
   offsets: Uint32Array = NO_OFFSETS;
   /** Booleans, texts, or the texts of tags. */
   bytes: DataView = NO_VIEW;
+  /** Set for the first of adjacent INT64 columns without nulls: the `words` of all of them. */
+  adjacent: Int32Array[] | undefined = undefined;
   /** It stands for the columns [first, end) of the batch. */
   readonly first: number;
   readonly end: number;
@@ -115,6 +118,7 @@ export class RowWriter {
       this.#fields.push(field);
       at = field.end;
     }
+    findAdjacentInt64s(this.#fields);
   }
 
   /** For a caller that writes few rows at a time. Returns true after about as much slow work as ends one `write`. */
@@ -144,8 +148,13 @@ export class RowWriter {
       }
       for (let at = 0; at < fields.length; at++) {
         const field = fields[at] as Field;
-        const { kind, present } = field;
+        const { kind, present, adjacent } = field;
         const start = end;
+        if (adjacent !== undefined) end = writeSmallInt64s(view, start, adjacent, row, kind === QUOTED_INT64);
+        if (adjacent !== undefined && end > start) {
+          at += adjacent.length - 1;
+          continue;
+        }
         if (present !== undefined && (((present[row >> 3] as number) >> (row & 7)) & 1) === 0) {
           view.setInt32(end, NULL_WORD, true);
           if (isJson) end += 4;
@@ -232,6 +241,18 @@ function writeInt64(view: DataView, start: number, words: Int32Array, row: numbe
   if (high === 0 && low >= 0 && low < 1000) return writeSmall(view, start, low);
   if (high === low >> 31) return writeInteger(view, start, low);
   return Math.abs(high) < SAFE_HIGH_HALF ? writeInteger(view, start, high * 2 ** 32 + (low >>> 0)) : start;
+}
+
+function findAdjacentInt64s(fields: readonly Field[]): void {
+  let adjacent: Int32Array[] | undefined;
+  for (const field of fields) {
+    if ((field.kind !== QUOTED_INT64 && field.kind !== INT64) || field.present !== undefined) adjacent = undefined;
+    else if (adjacent !== undefined) adjacent.push(field.words);
+    else {
+      adjacent = [field.words];
+      field.adjacent = adjacent;
+    }
+  }
 }
 
 function columnField(column: Column, at: number, typeName: string | undefined, { form }: RowSyntax): Field {
