@@ -297,6 +297,14 @@ export const MIXED_CASES: readonly MixedCase[] = [
     read: ["SELECT sum(s) FROM $g.** GROUP BY TAGS(host)", "SELECT sum(s) FROM $g.** WHERE s > 5 GROUP BY TAGS(host)"],
   },
   {
+    name: "rows of tag sets, which have the names and tags of their devices",
+    write: ["c", "a", "d", "b"].map((host) => `INSERT INTO $g.rack:1.host:${host}(time, s) VALUES (1, 1), (2, 8)`),
+    read: [
+      "SELECT TAGS(host), s FROM $g.** ALIGN BY TAGS(rack)",
+      "SELECT s FROM $g.** ORDER BY TIME DESC LIMIT 1 ALIGN BY TAGS(host)",
+    ],
+  },
+  {
     name: "conditions and expressions over several devices",
     write: [
       "INSERT INTO $g.a(time, temp, kw) VALUES (1, 100, 1), (2, 20, 2), (3, 20, 3)",

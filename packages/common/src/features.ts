@@ -32,6 +32,8 @@ const FEATURES = {
   sqlVersions: 7,
   /** A response by tag set can have all that GROUP BY TAGS needs, which spares it further requests. */
   tagGroupSets: 7,
+  /** A response by tag set names each device once, instead of in each message. */
+  numberedDevices: 7,
   /** Row batches that are forwarded to a leader have numbers instead of the paths that their stream has carried. */
   numberedPaths: 7,
 } as const;

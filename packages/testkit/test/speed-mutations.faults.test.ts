@@ -6,6 +6,8 @@ const MODEL = "packages/engine/test/history.model.test.ts";
 const LAST_ROWS = "packages/engine/test/last-rows.test.ts";
 const SOURCES = "packages/engine/test/scan-sources.test.ts";
 const BOUNDS = "packages/query/test/pack-bounds.test.ts";
+const ROW_BUFFER = "packages/query/test/row-buffer.test.ts";
+const NUMBERED = "packages/query/test/numbered-devices.long.test.ts";
 const MESSAGES = "packages/query/test/local-messages.test.ts";
 
 it.each([
@@ -40,6 +42,12 @@ it.each([
   ["local-message-shares-a-cache", MESSAGES, "shares no memory"],
   ["local-message-not-charged", MESSAGES, "is charged"],
   ["cached-tag-text-survives-alter", "packages/influxql/test/tag-texts.test.ts", "follow ALTER"],
+  ["spare-buffer-used-twice", ROW_BUFFER, "still uses"],
+  ["spare-capacity-not-charged", ROW_BUFFER, "charges the whole"],
+  ["ties-keep-the-order-of-arrival", ROW_BUFFER, "in any order"],
+  ["new-devices-rank-last", NUMBERED, "by path"],
+  ["resumed-read-keeps-old-numbers", NUMBERED, "a resumed read"],
+  ["chunk-overwritten-before-it-is-sent", "packages/http/test/server.test.ts", "as identity"],
 ])("the tests of reads find the injected bug %s", async (name, file, test) => {
   await expectTestToCatch(name, file, test);
 });

@@ -1,4 +1,4 @@
-import type { GroupNumber } from "@ringtide/common";
+import { type GroupNumber, supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { joinsRows } from "../expressions/operands.ts";
@@ -237,7 +237,11 @@ function fragmentFor(
   const { source, merge, descending } = plan;
   if (merge.by === "tag set") {
     const { predicate, pathTags } = source;
-    return { ...plainFragment(query, source, merge.operation), predicate, descending, pathTags, ...heldPartOf(plan) };
+    // The names of all groups may take a quarter of the memory.
+    const maxNameBytes = Math.floor(query.options.maxMemoryBytes / 4 / source.groups.length);
+    const isNumbered = supports(query.options, "numberedDevices") && query.cluster.isLocal?.(group) !== true;
+    const operation = isNumbered ? { ...merge.operation, maxNameBytes } : merge.operation;
+    return { ...plainFragment(query, source, operation), predicate, descending, pathTags, ...heldPartOf(plan) };
   }
   const isLast = plan.steps.some(({ kind }) => kind === "last");
   return {

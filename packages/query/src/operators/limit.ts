@@ -6,7 +6,6 @@ import {
   mapBatches,
   partitioned,
   slicePartitions,
-  startOf,
   takePartitions,
 } from "../partitions.ts";
 import { noBatches } from "./columns.ts";
@@ -44,13 +43,15 @@ export function limitEachPartition(
   let seen = 0;
   return mapBatches(batches, (input) => {
     const batch = partitioned(input);
+    const { partitions, ends } = batch;
     const mask = new Uint8Array(batch.rows);
-    for (let at = 0; at < batch.partitions.length; at++) {
-      if (batch.partitions[at] !== partition) seen = 0;
-      partition = batch.partitions[at];
-      for (let row = startOf(batch, at); row < (batch.ends[at] as number); row++, seen++)
+    for (let at = 0, row = 0; at < partitions.length; at++) {
+      // Only the first partition can continue another, which spares comparing the keys of the others.
+      if (at > 0 || partitions[0] !== partition) seen = 0;
+      for (const end = ends[at] as number; row < end; row++, seen++)
         if (seen >= offset && seen < offset + limit) mask[row] = 1;
     }
+    partition = partitions.at(-1) ?? partition;
     return filterPartitions(batch, mask);
   });
 }

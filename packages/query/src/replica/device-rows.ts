@@ -45,6 +45,8 @@ export class DeviceRows implements DeviceTags {
   /** By row: the revision that ended it, or 0. Undefined until a row has ended. */
   endedAt: Uint32Array | undefined;
   endedCount = 0;
+  /** The length of the longest path. */
+  maxPathLength = 0;
   #maxId = 0;
   /** Ends at the last row that has stored tags. */
   readonly #tags: StoredTags[] = [];
@@ -135,6 +137,7 @@ export class DeviceRows implements DeviceTags {
     this.ids[row] = id;
     this.kinds[row] = kind;
     if (id > this.#maxId) this.#maxId = id;
+    if (path.length > this.maxPathLength) this.maxPathLength = path.length;
     if (tags !== undefined) {
       while (this.#tags.length < row) this.#tags.push(undefined);
       this.#tags.push(tags);

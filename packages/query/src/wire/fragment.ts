@@ -363,6 +363,8 @@ function readRule(input: ByteReader): FillRule {
 
 const KEEPS_EMPTY_SETS = 1;
 const FOR_TAG_GROUPS = 2;
+/** `maxNameBytes` follows the flags. */
+const NUMBERS_DEVICES = 4;
 
 function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeList(out, operation.keys, (key) => out.text(key));
@@ -374,7 +376,13 @@ function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
   writeOptional(out, operation.maxRows, (rows) => out.u53(rows));
   out.u8(operation.reversesSets ? 1 : 0);
-  out.u8((operation.keepsEmptySets ? KEEPS_EMPTY_SETS : 0) + (operation.isForTagGroups === true ? FOR_TAG_GROUPS : 0));
+  const { keepsEmptySets, isForTagGroups, maxNameBytes } = operation;
+  out.u8(
+    (keepsEmptySets ? KEEPS_EMPTY_SETS : 0) +
+      (isForTagGroups === true ? FOR_TAG_GROUPS : 0) +
+      (maxNameBytes === undefined ? 0 : NUMBERS_DEVICES),
+  );
+  if (maxNameBytes !== undefined) out.u53(maxNameBytes);
 }
 
 function readSetsOperation(input: ByteReader): SetsOperation {
@@ -400,6 +408,7 @@ function readSetsOperation(input: ByteReader): SetsOperation {
     reversesSets,
     keepsEmptySets: (flags & KEEPS_EMPTY_SETS) !== 0,
     ...((flags & FOR_TAG_GROUPS) !== 0 && { isForTagGroups: true }),
+    ...((flags & NUMBERS_DEVICES) !== 0 && { maxNameBytes: input.u53() }),
   };
 }
 

@@ -27,8 +27,8 @@ const SET_BYTES = 8;
 const TEXT_BYTES = 4;
 /** What the coordinator needs to keep a name or a tag, besides its characters. */
 const KEPT_TEXT_BYTES = 40;
-/** The tags of a message's rows may take this many times its size, if a reader repeats them in each row. */
-const MAX_TAG_EXPANSION = 4;
+/** The texts that a message only refers to may take this many times its size, once they are repeated in each row. */
+const MAX_EXPANSION = 4;
 /** The values of fewer sets are rendered faster than their texts are looked up. */
 const MANY_SETS = 256;
 /** A response that keeps starting again could overflow the 32 bits of a serial number. */
@@ -58,7 +58,11 @@ export class SetsEncoder implements Encoder {
   readonly #layout: Layout;
   readonly #maxBytes: number;
   readonly #context: ReplicaContext;
-  /** Undefined for aggregates, whose rows have no devices. */
+  /** False for aggregates. */
+  readonly #hasDevices: boolean;
+  /** True if the coordinator expects to be on this node. */
+  readonly #isLocal: boolean;
+  /** Set if the response names each device only once. */
   readonly #numbers: DeviceNumbers | undefined;
   /** The first set that no message has named. */
   #next = 0;
@@ -69,13 +73,17 @@ export class SetsEncoder implements Encoder {
     this.#layout = layout;
     this.#maxBytes = maxMessageBytes(context.budget);
     this.#context = context;
-    this.#numbers = operation.items[0]?.name === undefined ? new DeviceNumbers(members, operation) : undefined;
+    this.#hasDevices = operation.items[0]?.name === undefined;
+    this.#isLocal = context.fragment.compact === undefined;
+    const { maxNameBytes } = operation;
+    const isNumbered = this.#hasDevices && maxNameBytes !== undefined;
+    this.#numbers = isNumbered ? new DeviceNumbers(members, operation.tags, maxNameBytes) : undefined;
   }
 
   *encode({ devices, rows, parts, isCopy }: ResultBatch): Generator<ReadMessage> {
     const part = parts.get(this.#layout) as ColumnBatch;
     const batch = isCopy === true ? part : copyOf(part);
-    const deviceOfRow = this.#numbers === undefined ? NO_DEVICES : new Uint32Array(batch.rows);
+    const deviceOfRow = this.#hasDevices ? new Uint32Array(batch.rows) : NO_DEVICES;
     const remaining = { devices, rows, batch, run: 0, runStart: 0, row: 0 };
     while (remaining.run < devices.length) {
       const from = remaining.row;
@@ -93,15 +101,25 @@ export class SetsEncoder implements Encoder {
     return this.encode({ devices: [setOf.length - 1], rows: [0], parts: new Map([[this.#layout, batch]]) });
   }
 
-  /** Advances over the rows of one message, and sets their devices. */
+  /**
+   * Advances over the rows of one message, and sets their devices. For a local coordinator it reads no name and no set,
+   * because each would miss the processor's caches.
+   */
   #cut(remaining: Remaining, deviceOfRow: Uint32Array): Cut {
-    const { keepsEmptySets } = this.#operation;
-    const { setOf, sets: names } = this.#members;
+    const { keepsEmptySets, tags } = this.#operation;
+    const { setOf, sets: names, starts } = this.#members;
     const { devices, rows, batch, row: from } = remaining;
     const numbers = this.#numbers;
+    const isLocal = this.#isLocal;
+    const hasDevices = this.#hasDevices;
     const maxBytes = this.#maxBytes;
-    const maxTagBytes = MAX_TAG_EXPANSION * maxBytes;
-    const rowBytes = batch.columns.reduce((sum, { type }) => sum + widthOf(type), ROW_BYTES);
+    const maxExpandedBytes = MAX_EXPANSION * maxBytes;
+    const valueBytes = batch.columns.reduce(
+      (sum, { type }) => sum + widthOf(type),
+      ROW_BYTES + TEXT_BYTES * tags.length,
+    );
+    // Unless devices are numbered, each row of an encoded message may bring a name, and has its tags.
+    const textsPerRow = !hasDevices || isLocal || numbers !== undefined ? 0 : tags.length === 0 ? 1 : 2;
     const texts = batch.columns.filter(hasBytes).map(({ values }) => values.offsets);
     const sets: string[] = [];
     const ends: number[] = [];
@@ -109,32 +127,29 @@ export class SetsEncoder implements Encoder {
     let { run, runStart, row } = remaining;
     let next = this.#next;
     let bytes = 0;
-    let tagBytes = 0;
-    while (run < devices.length && bytes < maxBytes && tagBytes < maxTagBytes) {
+    let expandedBytes = 0;
+    while (run < devices.length && bytes < maxBytes && expandedBytes < maxExpandedBytes) {
       const device = devices[run] as number;
       const ownSet = setOf[device] as number;
       const set = keepsEmptySets && next < ownSet ? next : ownSet;
       if (sets.length === 0 || set >= next) {
         sets.push(names[set] as string);
         setNumbers.push(set);
-        bytes += SET_BYTES + (names[set] as string).length;
+        bytes += isLocal ? SET_BYTES : SET_BYTES + (names[set] as string).length;
+        if (isLocal && (!hasDevices || set !== ownSet)) expandedBytes += this.#maxTextBytes(starts[set] as number);
       }
       next = set + 1;
       if (set === ownSet) {
         const runEnd = runStart + (rows[run] as number);
-        const isNamed = numbers !== undefined && row < runEnd;
-        if (isNamed) bytes += numbers.add(device);
-        const ownTagBytes = isNamed ? numbers.tagBytesOf(device) : 0;
-        const ownRowBytes = rowBytes + (isNamed && numbers.repeatsTags ? ownTagBytes : 0);
+        if (numbers !== undefined && row < runEnd) bytes += numbers.add(device);
+        const textBytes = hasDevices ? this.#maxTextBytes(device) : 0;
+        const rowBytes = valueBytes + textsPerRow * textBytes;
         // A set that is named without a row would count as empty, so at least one is taken.
-        for (
-          const first = row;
-          row < runEnd && (row === first || (bytes < maxBytes && tagBytes < maxTagBytes));
-          row++
-        ) {
-          bytes += texts.length === 0 ? ownRowBytes : ownRowBytes + textBytesAt(texts, row);
-          tagBytes += ownTagBytes;
-          if (isNamed) deviceOfRow[row] = device;
+        for (let hasRoom = true; row < runEnd && hasRoom; row++) {
+          bytes += texts.length === 0 ? rowBytes : rowBytes + textBytesAt(texts, row);
+          expandedBytes += textBytes;
+          if (hasDevices) deviceOfRow[row] = device;
+          hasRoom = bytes < maxBytes && expandedBytes < maxExpandedBytes;
         }
         if (row === runEnd) {
           run++;
@@ -150,28 +165,39 @@ export class SetsEncoder implements Encoder {
     return { sets, ends, setNumbers, bytes };
   }
 
+  /** About the most that a member's name, its set or its selected tags can take. Tags in a path are shorter than the path. */
+  #maxTextBytes(device: number): number {
+    const members = this.#members;
+    const { table, rows } = members;
+    if (table.tagsAt(rows[device] as number) === undefined) return table.maxPathLength;
+    const set = members.sets[members.setOf[device] as number] as string;
+    return (
+      (members.names[device] as string).length + set.length + storedTagBytes(members, device, this.#operation.tags)
+    );
+  }
+
   #messageOf({ sets, ends, setNumbers, bytes }: Cut, values: ColumnBatch, deviceOfRow: Uint32Array): UnencodedSets {
     const batch = { rows: values.rows, times: values.times as TimeVector, columns: values.columns };
     const message: SetsMessage = {
       kind: "sets",
       sets,
       ends,
-      devices: this.#numbers === undefined ? [] : this.#members.names,
+      devices: this.#hasDevices ? this.#members.names : [],
       deviceOfRow,
       batch: { ...batch, columns: [...batch.columns, ...this.#tagColumns(deviceOfRow)] },
       setTags: this.#setTags(setNumbers),
     };
     const numbered = this.#numbers?.endMessage(deviceOfRow);
-    return new UnencodedSets(message, bytes, () => (numbered ? this.#withNumbers(message, batch, numbered) : message));
+    const forOtherNode = (): SetsMessage =>
+      numbered === undefined ? withOwnDevices(message) : this.#withNumbers({ ...message, batch }, numbered);
+    return new UnencodedSets(message, bytes, forOtherNode);
   }
 
-  /** Replaces the numbers of the selection by those of the response. `untagged` is the batch without its tags. */
-  #withNumbers(message: SetsMessage, untagged: SetsMessage["batch"], numbered: NumberedRows): SetsMessage {
-    const { known, added, deviceOfRow } = numbered;
+  /** Replaces the numbers of the selection by those of the response. The message must lack its tag columns. */
+  #withNumbers(message: SetsMessage, { known, added, deviceOfRow }: NumberedRows): SetsMessage {
     const devices = added.map((device) => message.devices[device] as string);
-    if (this.#operation.maxNameBytes === undefined) return { ...message, devices, deviceOfRow };
     const tags = { rows: added.length, times: undefined, columns: this.#tagColumns(new Uint32Array(added)) };
-    return { ...message, devices, deviceOfRow, batch: untagged, numbering: { known, tags } };
+    return { ...message, devices, deviceOfRow, numbering: { known, tags } };
   }
 
   #tagColumns(devices: Uint32Array): TagColumn[] {
@@ -194,6 +220,23 @@ export class SetsEncoder implements Encoder {
     const { table, rows, tableKey } = this.#members;
     return { tags: table, deviceOfRow: rowsAt(rows, devices), cache: this.#context.derived, cacheKey: tableKey };
   }
+}
+
+/** Returns a message that is complete by itself: it lists exactly the devices of its rows. */
+function withOwnDevices(message: SetsMessage): SetsMessage {
+  const places = new Map<number, number>();
+  const deviceOfRow = message.deviceOfRow.map((device) => {
+    if (!places.has(device)) places.set(device, places.size);
+    return places.get(device) as number;
+  });
+  return { ...message, devices: Array.from(places.keys(), (device) => message.devices[device] as string), deviceOfRow };
+}
+
+function storedTagBytes(members: Members, device: number, keys: readonly string[]): number {
+  if (members.table.tagsAt(members.rows[device] as number) === undefined) return 0;
+  let bytes = 0;
+  for (const key of keys) bytes += tagOfMember(members, device, key)?.length ?? 0;
+  return bytes;
 }
 
 function textBytesAt(texts: readonly Uint32Array[], row: number): number {
@@ -222,14 +265,11 @@ interface NumberedRows {
 
 /** Numbers the members in the order in which a response first has their rows. */
 class DeviceNumbers {
-  /** True if the coordinator needs each message to be complete, with its names, and with tags in each row. */
-  readonly repeatsTags: boolean;
   readonly #members: Members;
   readonly #keys: readonly string[];
   readonly #maxBytes: number;
   /** For each member, `#total` after it was last added. It has a number if that is above `#forgotten`. */
   readonly #serials: Uint32Array;
-  readonly #tagBytes: Uint32Array;
   #total = 0;
   #forgotten = 0;
   /** What the coordinator keeps for the numbered members. */
@@ -237,13 +277,11 @@ class DeviceNumbers {
   #firstSet = -1;
   #added: number[] = [];
 
-  constructor(members: Members, { tags, maxNameBytes }: SetsOperation) {
-    this.repeatsTags = maxNameBytes === undefined;
+  constructor(members: Members, keys: readonly string[], maxBytes: number) {
     this.#members = members;
-    this.#keys = tags;
-    this.#maxBytes = maxNameBytes ?? 0;
+    this.#keys = keys;
+    this.#maxBytes = maxBytes;
     this.#serials = new Uint32Array(members.setOf.length);
-    this.#tagBytes = tags.length === 0 ? NO_DEVICES : new Uint32Array(members.setOf.length);
   }
 
   /** Starts again if the names are too many, or are those of earlier sets, which cannot recur. */
@@ -268,20 +306,10 @@ class DeviceNumbers {
     this.#added.push(device);
     const { length } = this.#members.names[device] as string;
     const keys = this.#keys;
-    let storedBytes = 0;
-    if (this.#members.table.tagsAt(this.#members.rows[device] as number) !== undefined)
-      for (const key of keys) storedBytes += tagOfMember(this.#members, device, key)?.length ?? 0;
-    // The tags in a path are together shorter than the path, and most are short.
-    const pathBytes = keys.length === 0 ? 0 : length;
-    const tagBytes = TEXT_BYTES * keys.length + pathBytes + storedBytes;
-    if (keys.length > 0) this.#tagBytes[device] = tagBytes;
-    this.#keptBytes += length + KEPT_TEXT_BYTES * (1 + keys.length) + storedBytes;
-    return TEXT_BYTES + length + (this.repeatsTags ? 0 : tagBytes);
-  }
-
-  /** At least the size of the selected tags of a member that was added. */
-  tagBytesOf(device: number): number {
-    return this.#keys.length === 0 ? 0 : (this.#tagBytes[device] as number);
+    const storedBytes = storedTagBytes(this.#members, device, keys);
+    // Most tags in a path are short, and none is longer than the path.
+    this.#keptBytes += length + storedBytes + KEPT_TEXT_BYTES * (1 + keys.length);
+    return (keys.length === 0 ? length : 2 * length) + storedBytes + TEXT_BYTES;
   }
 
   endMessage(members: Uint32Array): NumberedRows {

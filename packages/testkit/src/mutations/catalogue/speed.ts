@@ -2,7 +2,9 @@ import type { Mutation } from "../mutation.ts";
 
 const READING = "packages/engine/src/reading";
 const CACHED = "packages/engine/src/sources/cached-statistics.ts";
-const ENCODERS = "packages/query/src/replica/pipeline/sets-encoder.ts";
+const PIPELINE = "packages/query/src/replica/pipeline";
+const ENCODERS = `${PIPELINE}/sets-encoder.ts`;
+const SET_DEVICES = "packages/query/src/coordinator/set-devices.ts";
 const SCANNING = "packages/engine/src/scanning";
 
 /** Bugs in the shortcuts of reads. `speed-mutations.faults.test.ts` names the test that finds each. */
@@ -223,5 +225,47 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     pattern: "known?.id === tags.id",
     replacement: "known !== undefined",
     what: "InfluxQL returns the tags that a device had in an earlier query",
+  },
+  {
+    name: "spare-buffer-used-twice",
+    file: `${PIPELINE}/spare-memory.ts`,
+    pattern: "this.#bySize.delete(sizeBytes);",
+    replacement: "",
+    what: "two queries sort their rows in the same memory",
+  },
+  {
+    name: "spare-capacity-not-charged",
+    file: `${PIPELINE}/pass.ts`,
+    pattern: "Math.min(capacityBytes, Math.floor(this.maxBytes))",
+    replacement: "0",
+    what: "a query holds a large buffer, and is charged only for the rows in it",
+  },
+  {
+    name: "ties-keep-the-order-of-arrival",
+    file: `${PIPELINE}/row-keys.ts`,
+    pattern: "yield* this.#sortByIntegers(devices, false);",
+    replacement: "yield* this.#sortByPartition(partitionOf, partition, endPartition);",
+    what: "rows of one set and time are in the order of the files",
+  },
+  {
+    name: "new-devices-rank-last",
+    file: SET_DEVICES,
+    pattern: "this.#firstAfter(names[entry] as string, from)",
+    replacement: "before.length",
+    what: "among rows of one time, the devices of a later message follow the others",
+  },
+  {
+    name: "resumed-read-keeps-old-numbers",
+    file: SET_DEVICES,
+    pattern: "known === 0 ? new",
+    replacement: "this.#named === undefined ? new",
+    what: "the numbers of the next replica are taken for those of the failed one",
+  },
+  {
+    name: "chunk-overwritten-before-it-is-sent",
+    file: "packages/http/src/response.ts",
+    pattern: "      await this.#wait.next(limitMs, NOTHING_READ);",
+    replacement: "",
+    what: "a response overwrites bytes that the socket has not sent",
   },
 ];
