@@ -1,5 +1,6 @@
 /* The accumulators whose state is a few numbers per cell, in one typed array. */
 
+import type { Runs } from "@ringtide/engine";
 import {
   type Column,
   type ColumnStatistics,
@@ -132,16 +133,20 @@ export class Sum extends ArrayAccumulator {
 
   update(rows: InputRows): void {
     const { type, values, present } = rows.column;
-    const { count, ids, from, to } = rows.runs;
-    const halves = type === DataType.INT64 && present === undefined ? halvesOf(values) : undefined;
-    const doubles = halves === undefined ? rows.doubles : NO_NUMBERS;
-    for (let run = 0; run < count; run++) {
-      for (let row = from[run] as number; row < (to[run] as number); row += SUMMED_ROWS) {
-        const end = Math.min(to[run] as number, row + SUMMED_ROWS);
-        const sum = halves === undefined ? sumValues(doubles, present, row, end) : sumIntegers(halves, row, end);
-        this.#add(ids[run] as number, sum, 0);
-      }
-    }
+    if (type === DataType.INT64 && present === undefined) this.#addIntegers(halvesOf(values), rows.runs);
+    else this.#addDoubles(rows.doubles, present, rows.runs);
+  }
+
+  #addIntegers(halves: Int32Array, { count, ids, from, to }: Runs): void {
+    for (let run = 0; run < count; run++)
+      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS)
+        this.#add((ids[run] as number) | 0, sumIntegers(halves, row, Math.min(end, row + SUMMED_ROWS)), 0);
+  }
+
+  #addDoubles(doubles: Float64Array, present: Uint8Array | undefined, { count, ids, from, to }: Runs): void {
+    for (let run = 0; run < count; run++)
+      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS)
+        this.#add((ids[run] as number) | 0, sumValues(doubles, present, row, Math.min(end, row + SUMMED_ROWS)), 0);
   }
 
   updateFromStatistics(cell: number, _base: bigint, { sum, lost = 0 }: ColumnStatistics): void {

@@ -327,9 +327,11 @@ export class PackRows {
   /** Some rows of a column, which ascend, in memory of their own. It keeps nothing, and stops after the last of them. */
   take(column: number, rows: Uint32Array): Column {
     const { header } = this.pack;
+    const known = this.#columns[column];
+    if (known !== undefined) return takeColumn(known, rows);
     const end = (rows.at(-1) ?? 0) + 1;
     const power = this.#read(column + 1, (source) => decodeNarrow(source, header, column + 1, end));
-    if (power === undefined) return takeColumn(this.borrowColumn(column), rows);
+    if (power === undefined) return takeColumn(this.borrowColumn(column), rows, pooledValues);
     const taken = pooledValues(header.type(column + 1), rows.length);
     if (taken.type === DataType.INT64) takeIntegers(rows, wordsOf(taken.values));
     else if (!hasBytes(taken)) takeQuotients(rows, power, taken.values);
@@ -339,7 +341,7 @@ export class PackRows {
   /** The rows [from, to) of a column, for a scan. It keeps nothing, and may return memory from `allocate`. */
   decodeRows(column: number, from: number, to: number, allocate: typeof allocateValues): Column {
     const { rows } = this.pack.header;
-    if (FEW_ROWS_SHARE * (to - from) <= rows) return this.rangeOf(column, from, to);
+    if (FEW_ROWS_SHARE * (to - from) <= rows) return this.take(column, rowNumbers(from, to));
     const all = this.#columns[column] ?? this.#decode(column + 1, allocate);
     return to - from === rows ? all : sliceColumn(all, from, to);
   }
