@@ -115,6 +115,8 @@ export interface EngineReader {
   last(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
   /** The first times of the files that overlap the range. A search backward in time can use them to open few files. */
   fileStarts?(range: ScanRequest["range"]): readonly bigint[];
+  /** A range that includes all rows. Undefined if a file is damaged. */
+  storedTimes?(): TimeRange | undefined;
   /** Divides a scan for worker threads. Undefined if it is too little work. Only the data decides where it is cut. */
   split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined>;
 }

@@ -429,6 +429,7 @@ export class Engine implements ReplicaStorage {
   readonly scan: Reader["scan"] = (request) => this.#reader.scan(request);
   readonly last: Reader["last"] = (request, visitor) => this.#reader.last(request, visitor);
   readonly fileStarts: Reader["fileStarts"] = (range) => this.#reader.fileStarts(range);
+  readonly storedTimes: Reader["storedTimes"] = () => this.#reader.storedTimes();
   readonly split: Reader["split"] = (request, costs) => this.#reader.split(request, costs);
   readonly pieces: Reader["pieces"] = (request) => this.#reader.pieces(request);
 

@@ -81,6 +81,23 @@ describe.each(["memory", "a pack"])("last rows in %s", (place) => {
     await compare(await fleet((host) => insert(host, withNull)));
   });
 
+  it("may lack a series for a visitor that allows it, unless an older version of the row has it", async () => {
+    const [, second = "", third = ""] = DEVICES;
+    const host = await fleet();
+    for (const device of [FIRST, second, third]) writeRow(host, device, 30, ["b"]);
+    await host.flushMemtable();
+    for (const device of [FIRST, second, third]) writeRow(host, device, device === second ? 30 : 40, ["a"]);
+    if (place !== "memory") await host.flushMemtable();
+    const asPoints = new Set<number>();
+    const request = { devices: DEVICES, seriesOf: () => SERIES, range: ALWAYS, signal: new AbortController().signal };
+    await host.engine.last(request, {
+      takesPartialRows: true,
+      rows: () => undefined,
+      point: (device) => void asPoints.add(device),
+    });
+    expect(Array.from(asPoints)).toEqual([1]);
+  });
+
   it("respect a deletion, a TTL and the end of the range", async () => {
     const host = await fleet();
     expect(await compare(host, { floors: [{ path: FIRST, from: 21n }] })).toBe(DEVICES.length - 1);

@@ -2,7 +2,7 @@ import { type Clock, Pacer } from "@ringtide/common";
 import { DataType, seriesTypeOf, valueAs } from "@ringtide/tsfile";
 import type { PieceRequest, ScannedSeries, SeriesPiece } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
-import { type CapturedDevice, captureDevice, NO_ID } from "../scanning/device-queue.ts";
+import { type CapturedDevice, captureDevice, NO_ID, storedTimesOf } from "../scanning/device-queue.ts";
 import { isFleet } from "../scanning/fleet-scan.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
 import { readLastRows } from "../scanning/last-rows.ts";
@@ -39,6 +39,10 @@ export class Reader {
   fileStarts(range: ScanRequest["range"]): readonly bigint[] {
     const files = this.#options.files().filter((file) => !file.isDamaged && file.mayHaveTimes(range));
     return files.map(({ minTime }) => minTime);
+  }
+
+  storedTimes(): ScanRequest["range"] | undefined {
+    return storedTimesOf(this.#options);
   }
 
   split(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> {

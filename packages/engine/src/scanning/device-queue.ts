@@ -1,8 +1,9 @@
 import { type Pacer, RingtideError } from "@ringtide/common";
-import { lowerBound, MIN_TIME, rowNumbers, storedType, typeName, widensTo } from "@ringtide/tsfile";
+import { lowerBound, MAX_TIME, MIN_TIME, rowNumbers, storedType, typeName, widensTo } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
+import type { TimeRange } from "../reads.ts";
 import type { DevicesRequest, ScannedSeries } from "../scans.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
@@ -14,6 +15,18 @@ export interface ReadableReplica {
   readonly files: () => readonly DataFile[];
   /** The memtables being flushed, oldest first, without the active memtable. */
   readonly flushing: () => readonly Memtable[];
+}
+
+/** See `EngineReader.storedTimes`. */
+export function storedTimesOf({ state, files, flushing }: ReadableReplica): TimeRange | undefined {
+  if (files().some(({ isDamaged }) => isDamaged)) return undefined;
+  let from = MAX_TIME;
+  let to = MIN_TIME;
+  for (const { minTime = MAX_TIME, maxTime = MIN_TIME } of [...files(), ...flushing(), state.memtable]) {
+    if (minTime < from) from = minTime;
+    if (maxTime > to) to = maxTime;
+  }
+  return { from, to };
 }
 
 /** No device or series has this id. */

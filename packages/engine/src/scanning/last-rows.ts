@@ -5,13 +5,11 @@
 
 import { ERA_SPAN, hasBit, MAX_TIME, type PackRows } from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
-import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
-import { formatOf, pageOf, startOf } from "../memory/row-pages.ts";
 import type { DevicesRequest } from "../scans.ts";
 import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
-import { RowBatcher } from "./log-layer.ts";
+import { Buffers, RowBatcher } from "./log-layer.ts";
 import { columnReaderOf, forEachView, type PackView, PackViews } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
 import { Selection } from "./selection.ts";
@@ -19,14 +17,6 @@ import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
 
 const ERA_TICKS = Number(ERA_SPAN);
 const NO_VERSION = -1;
-
-/** A memtable at the start of the read. */
-interface MemoryState {
-  readonly version: number;
-  readonly logged: LoggedRows;
-  /** The position of each buffer's device, or -1. In this order, the latest rows mostly follow each other in their pages. */
-  readonly positions: Int32Array;
-}
 
 /**
  * Yields the latest row of each device, if it is in the range and has all series. With `takesPartialRows`, it may lack
@@ -49,7 +39,8 @@ export function* readLastRows(
     yield* layer.forEachEntry(search.pass, (entries) => search.searchEntries(entries, version));
   }
   const versions = search.dropHidden();
-  for (const state of memory) if (versions.has(state.version)) yield* search.readMemory(state);
+  for (const [i, buffers] of memory.entries())
+    if (versions.has(files.length + i)) yield* search.readMemory(buffers, files.length + i);
   for (const [version, layer] of files.entries()) if (versions.has(version)) yield* search.readFile(layer, version);
   return positionsOf(search.isLeft);
 }
@@ -66,9 +57,8 @@ class LatestRows {
   readonly #versions: Int32Array;
   /** 1 if the row must have all series. An older row with the same time could have the others. */
   readonly #needsAll: Uint8Array;
-  /** For rows in memory: the address, and `BufferFacts.firstSeriesId`. */
+  /** For rows in memory. */
   readonly #addresses: Float64Array;
-  readonly #rowIds: Uint32Array;
 
   constructor(selection: Selection, request: DevicesRequest, takesPartialRows: boolean) {
     const { length } = selection.deviceIds;
@@ -84,7 +74,6 @@ class LatestRows {
     this.#versions = new Int32Array(length).fill(NO_VERSION);
     this.#needsAll = new Uint8Array(length).fill(takesPartialRows ? 0 : 1);
     this.#addresses = new Float64Array(length);
-    this.#rowIds = new Uint32Array(length);
   }
 
   /** Returns true if the row is now the device's latest. */
@@ -99,21 +88,12 @@ class LatestRows {
     return true;
   }
 
-  searchMemory({ buffers }: Memtable, version: number): MemoryState {
-    const positions = new Int32Array(buffers.count);
-    const facts = new BufferFacts();
-    for (let buffer = 0; buffer < positions.length; buffer++) {
-      buffers.describe(buffer, facts);
-      const at = this.#selection.positionOf(facts.deviceId);
-      positions[buffer] = at;
-      if (at < 0) continue;
-      if (facts.hasBlocks) this.isLeft[at] = 1;
+  searchMemory(memtable: Memtable, version: number): Buffers {
+    return new Buffers(memtable, this.#selection, (at, facts) => {
       if (facts.mayRepeatTime) this.#needsAll[at] = 1;
-      if (facts.hasBlocks || !this.#offer(at, facts.era, facts.last, version)) continue;
-      this.#addresses[at] = facts.latest;
-      this.#rowIds[at] = facts.firstSeriesId;
-    }
-    return { version, logged: buffers.logged(), positions };
+      if (facts.hasBlocks) this.isLeft[at] = 1;
+      else if (this.#offer(at, facts.era, facts.last, version)) this.#addresses[at] = facts.latest;
+    });
   }
 
   /** Makes the pass read the devices whose latest row so far may not be after this time. False if there are none. */
@@ -178,26 +158,23 @@ class LatestRows {
     return this.#selection.deletionsOf(at).some(({ from, to }) => from <= time && to >= time);
   }
 
-  *readMemory(state: MemoryState): Steps {
-    const batcher = new RowBatcher(this.pass, state.logged, state.positions.length);
-    for (let buffer = 0; buffer < state.positions.length; ) {
-      buffer = this.#addRows(batcher, state, buffer);
+  /** In the order of the buffers, the latest rows mostly follow each other in their pages. */
+  *readMemory(buffers: Buffers, version: number): Steps {
+    const batcher = new RowBatcher(this.pass, buffers);
+    for (let buffer = 0; buffer < buffers.count; ) {
+      buffer = this.#addRows(batcher, buffers, version, buffer);
       yield* batcher.take();
     }
   }
 
   /** Adds rows until the batch is full, and returns the next buffer. */
-  #addRows(batcher: RowBatcher, { version, logged, positions }: MemoryState, from: number): number {
+  #addRows(batcher: RowBatcher, buffers: Buffers, version: number, from: number): number {
     let buffer = from;
-    for (; buffer < positions.length; buffer++) {
-      const at = positions[buffer] as number;
+    for (; buffer < buffers.count; buffer++) {
+      const at = buffers.positionOf(buffer);
       if (at < 0 || this.#versions[at] !== version) continue;
       if (!batcher.hasRoomIn(this.#eras[at] as number)) break;
-      const address = this.#addresses[at] as number;
-      const page = pageOf(logged.pages, address);
-      const format = formatOf(logged.formats, page, startOf(address));
-      const offset = this.#offsets[at] as number;
-      if (!batcher.add(at, page, address, format, offset, this.#rowIds[at] as number, this.#needsAll[at] === 1))
+      if (!batcher.add(buffer, this.#addresses[at] as number, this.#offsets[at] as number, this.#needsAll[at] === 1))
         this.isLeft[at] = 1;
     }
     return buffer;

@@ -23,10 +23,51 @@ interface ShapeStretch extends Stretch {
   readonly shape: Shape;
 }
 
+/** The numbers that `Buffers` has for each buffer. */
+const POSITION = 0;
+const SHAPE = 1;
+const SHIFT = 2;
+const ROW_ID = 3;
+const FIELDS = 4;
+const NO_SHAPE = -1;
+
+/** What a scan needs of each buffer of a memtable. Rows mostly arrive in the order of the buffers, and so is this table. */
+export class Buffers {
+  readonly logged: LoggedRows;
+  readonly count: number;
+  readonly table: Int32Array;
+
+  /** Calls `visit` for each buffer of a selected device. The selection must be that of a whole request. */
+  constructor({ buffers }: Memtable, selection: Selection, visit: (at: number, facts: BufferFacts) => void) {
+    this.logged = buffers.logged();
+    this.count = buffers.count;
+    this.table = new Int32Array(FIELDS * buffers.count);
+    const facts = new BufferFacts();
+    for (let buffer = 0; buffer < this.count; buffer++) {
+      buffers.describe(buffer, facts);
+      const at = selection.positionOf(facts.deviceId);
+      this.table[FIELDS * buffer + POSITION] = at;
+      if (at < 0) continue;
+      const firstId = selection.firstIds[at] as number;
+      const isRegular = firstId !== NO_ID && facts.firstSeriesId !== NO_ID;
+      this.table[FIELDS * buffer + SHAPE] = isRegular ? (selection.shapeOf[at] as number) : NO_SHAPE;
+      this.table[FIELDS * buffer + SHIFT] = firstId - facts.firstSeriesId;
+      this.table[FIELDS * buffer + ROW_ID] = facts.firstSeriesId;
+      visit(at, facts);
+    }
+  }
+
+  /** The position of a buffer's device in the selection, or -1. */
+  positionOf(buffer: number): number {
+    return this.table[FIELDS * buffer + POSITION] as number;
+  }
+}
+
 /** Collects buffered rows of one era, and returns them as a batch for each list of series. */
 export class RowBatcher {
   readonly #pass: SourcePass;
   readonly #logged: LoggedRows;
+  readonly #table: Int32Array;
   readonly #maxRows: number;
   readonly #ids: Uint32Array;
   readonly #offsets: Float64Array;
@@ -37,16 +78,18 @@ export class RowBatcher {
   #stretches: ShapeStretch[] = [];
   /** A row continues the last stretch if it has its page and format, this shape, and ids that are shifted alike. */
   #open: ShapeStretch | undefined;
-  #shape = -1;
+  #shape = NO_SHAPE;
   #shift = 0;
   /** By device: the last row whose run was searched, and the first row of that run. */
   #searched: Float64Array | undefined;
 
-  constructor(pass: SourcePass, logged: LoggedRows, expectedRows: number) {
+  constructor(pass: SourcePass, { logged, table }: Buffers) {
     const width = pass.selection.shapes.reduce((most, { series }) => Math.max(most, series.length), 1);
+    const rows = logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
     this.#pass = pass;
     this.#logged = logged;
-    this.#maxRows = Math.max(1, Math.min(BATCH_ROWS, expectedRows, Math.ceil(BATCH_VALUES / width)));
+    this.#table = table;
+    this.#maxRows = Math.min(BATCH_ROWS, rows, Math.ceil(BATCH_VALUES / width));
     this.#ids = new Uint32Array(this.#maxRows);
     this.#offsets = new Float64Array(this.#maxRows);
     this.#places = new Uint16Array(this.#maxRows);
@@ -58,32 +101,87 @@ export class RowBatcher {
     return this.#rows < this.#maxRows && era === this.#era && this.#pageBytes < BATCH_PAGE_BYTES;
   }
 
-  /**
-   * Adds the row at `address`, which is in `page`, unless it has none of the device's series, or not all with `needsAll`.
-   * For `rowId`, see `BufferFacts.firstSeriesId`.
-   */
-  add(
-    at: number,
-    page: DataView,
-    address: number,
-    format: RowFormat,
-    offset: number,
-    rowId: number,
-    needsAll: boolean,
-  ): boolean {
-    const { shapeOf, firstIds } = this.#pass.selection;
-    const firstId = firstIds[at] as number;
-    const shape = firstId === NO_ID || rowId === NO_ID ? -1 : (shapeOf[at] as number);
-    const shift = (firstId - rowId) | 0;
+  /** Adds the rows of a segment that the pass needs, until the batch is full. Returns the next row. */
+  addLogged(segment: Segment, from: number, end: number): number {
+    const { page, address, era, buffers, places } = segment;
+    const pass = this.#pass;
+    let row = from;
+    while (row < end && this.hasRoomIn(era)) {
+      const buffer = buffers[row] as number;
+      const at = this.#table[FIELDS * buffer + POSITION] as number;
+      const place = places[row++] as number;
+      if (at < 0 || pass.isRead[at] === 0) continue;
+      const format = formatOf(this.#logged.formats, page, place);
+      const offset = format.offsetAt(page, bodyOf(place, format));
+      if (offset < pass.lowOf(at) || offset > pass.high) continue;
+      if (this.add(buffer, address + place, offset, false) && this.#shape !== NO_SHAPE)
+        row = this.#extend(segment, row, end);
+    }
+    return row;
+  }
+
+  /** Like `addLogged`, while the rows continue the last stretch. Most do, so this loop keeps its state in variables. */
+  #extend({ page, buffers, places }: Segment, from: number, end: number): number {
+    const pass = this.#pass;
+    const { isRead, high } = pass;
+    const { formats } = this.#logged;
+    const open = this.#open as ShapeStretch;
+    const { format } = open;
+    const body = bodyOf(0, format);
+    const table = this.#table;
+    const shape = this.#shape;
+    const shift = this.#shift;
+    const ids = this.#ids;
+    const offsets = this.#offsets;
+    const taken = this.#places;
+    let count = this.#rows;
+    let row = from;
+    for (; row < end && count < ids.length; row++) {
+      const fields = FIELDS * ((buffers[row] as number) | 0);
+      const at = table[fields + POSITION] as number;
+      if (at < 0 || isRead[at] === 0) continue;
+      const place = places[row] as number;
+      if (
+        table[fields + SHAPE] !== shape ||
+        table[fields + SHIFT] !== shift ||
+        formatOf(formats, page, place) !== format
+      )
+        break;
+      const offset = format.offsetAt(page, place + body);
+      if (offset < pass.lowOf(at) || offset > high) continue;
+      ids[count] = at;
+      offsets[count] = offset;
+      taken[count++] = place;
+    }
+    this.#rows = count;
+    open.to = count;
+    return row;
+  }
+
+  /** Adds a row of a buffer, unless it has none of the device's series, or not all with `needsAll`. */
+  add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
+    const at = this.#table[FIELDS * buffer + POSITION] as number;
+    const shape = this.#table[FIELDS * buffer + SHAPE] as number;
+    const shift = this.#table[FIELDS * buffer + SHIFT] as number;
+    const page = pageOf(this.#logged.pages, address);
+    const format = formatOf(this.#logged.formats, page, startOf(address));
     let open = this.#open;
-    if (open?.format !== format || open.page !== page || shape < 0 || shape !== this.#shape || shift !== this.#shift) {
-      open = this.#stretchFor(at, page, address, format, rowId, needsAll);
+    const continues = shape !== NO_SHAPE && shape === this.#shape && shift === this.#shift;
+    if (!continues || open?.format !== format || open.page !== page || (needsAll && open.columns.includes(-1))) {
+      open = this.#stretchFor(
+        at,
+        page,
+        address,
+        format,
+        (this.#table[FIELDS * buffer + ROW_ID] as number) >>> 0,
+        needsAll,
+      );
       if (open === undefined) return false;
       this.#shape = shape;
       this.#shift = shift;
     }
     const row = this.#rows++;
-    this.#ids[row] = this.#pass.idOf(at);
+    this.#ids[row] = at;
     this.#offsets[row] = offset;
     this.#places[row] = startOf(address);
     open.to = row + 1;
@@ -211,10 +309,7 @@ export class LogLayer implements Layer {
   readonly name: string;
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  readonly #logged: LoggedRows;
-  /** By buffer: the position of its device in the selection, or -1, and `BufferFacts.firstSeriesId`. */
-  readonly #positions: Int32Array;
-  readonly #rowIds: Uint32Array;
+  readonly #buffers: Buffers;
   /** By device. */
   readonly #stamps: Uint32Array;
 
@@ -223,33 +318,21 @@ export class LogLayer implements Layer {
    * cannot serve: those with blocks, with a repeated time, or with a deletion that came after their rows.
    */
   constructor(memtable: Memtable, selection: Selection, olderEnd: bigint, isLeft: Uint8Array) {
-    const { buffers } = memtable;
+    const stamps = new Uint32Array(isLeft.length);
+    // Rounding times to doubles keeps their order, so a row that is not after the end never seems to be.
+    const end = Number(olderEnd);
     this.name = `m${memtable.serial}`;
     this.minTime = memtable.minTime as bigint;
     this.maxTime = memtable.maxTime as bigint;
-    this.#logged = buffers.logged();
-    this.#positions = new Int32Array(buffers.count);
-    this.#rowIds = new Uint32Array(buffers.count);
-    this.#stamps = new Uint32Array(isLeft.length);
-    this.#findBuffers(buffers, selection, Number(olderEnd), isLeft);
-  }
-
-  /** Rounding times to doubles keeps their order, so a row that is not after `olderEnd` never seems to be. */
-  #findBuffers(buffers: Memtable["buffers"], selection: Selection, olderEnd: number, isLeft: Uint8Array): void {
-    const facts = new BufferFacts();
-    for (let buffer = 0; buffer < this.#positions.length; buffer++) {
-      buffers.describe(buffer, facts);
-      const at = selection.positionOf(facts.deviceId);
-      this.#positions[buffer] = at;
-      if (at < 0) continue;
-      this.#rowIds[buffer] = facts.firstSeriesId;
+    this.#stamps = stamps;
+    this.#buffers = new Buffers(memtable, selection, (at, facts) => {
       const isDeletedFrom = selection.hasDeletions && (selection.deletionsOf(at).at(-1)?.index ?? 0) > facts.index;
       if (facts.hasBlocks || facts.mayRepeatTime || isDeletedFrom) isLeft[at] = 1;
       const base = facts.era * ERA_TICKS;
-      if (base + facts.first > olderEnd) continue;
       // Once a buffer has a row after the older layers, only a late row can overlap them.
-      this.#stamps[at] = base + facts.last > olderEnd ? 2 * (facts.lateRows + 1) : 2 * facts.rows + 1;
-    }
+      if (base + facts.first <= end)
+        stamps[at] = base + facts.last > end ? 2 * (facts.lateRows + 1) : 2 * facts.rows + 1;
+    });
   }
 
   stampOf(at: number): number {
@@ -257,13 +340,9 @@ export class LogLayer implements Layer {
   }
 
   *read(pass: SourcePass): Steps {
-    const { segments, lastRows } = this.#logged;
+    const { segments, lastRows } = this.#buffers.logged;
     const { from, to } = pass.request.range;
-    const batcher = new RowBatcher(
-      pass,
-      this.#logged,
-      segments.reduce((sum, { rows }) => sum + rows, 0),
-    );
+    const batcher = new RowBatcher(pass, this.#buffers);
     for (const segment of segments) {
       const base = BigInt(segment.era) * ERA_SPAN;
       if (base + BigInt(segment.first) > to || base + BigInt(segment.last) < from) continue;
@@ -271,30 +350,10 @@ export class LogLayer implements Layer {
       for (let row = 0; row < end; ) {
         if (!batcher.hasRoomIn(segment.era)) yield* batcher.take();
         pass.moveTo(base);
-        row = this.#addRows(pass, batcher, segment, row, end);
+        row = batcher.addLogged(segment, row, end);
       }
       yield;
     }
     yield* batcher.take();
-  }
-
-  /** Adds rows until the batch is full, and returns the next one. */
-  #addRows(pass: SourcePass, batcher: RowBatcher, segment: Segment, from: number, end: number): number {
-    const { page, address, era, buffers, places } = segment;
-    const { isRead, high } = pass;
-    const { formats } = this.#logged;
-    const positions = this.#positions;
-    let row = from;
-    for (; row < end && batcher.hasRoomIn(era); row++) {
-      const buffer = buffers[row] as number;
-      const at = positions[buffer] as number;
-      if (at < 0 || isRead[at] === 0) continue;
-      const place = places[row] as number;
-      const format = formatOf(formats, page, place);
-      const offset = format.offsetAt(page, bodyOf(place, format));
-      if (offset >= pass.lowOf(at) && offset <= high)
-        batcher.add(at, page, address + place, format, offset, this.#rowIds[buffer] as number, false);
-    }
-    return row;
   }
 }

@@ -3,7 +3,14 @@
 import { type DataType, MIN_TIME, storedType } from "@ringtide/tsfile";
 import type { DevicesRequest, ScannedSeries } from "../scans.ts";
 import type { Deletion } from "../sources/source.ts";
-import { CapturedDevice, NO_ID, type ReadableReplica, requiredOf, SeriesFinder } from "./device-queue.ts";
+import {
+  CapturedDevice,
+  NO_ID,
+  type ReadableReplica,
+  requiredOf,
+  SeriesFinder,
+  storedTimesOf,
+} from "./device-queue.ts";
 
 /** Devices with the same list of series, whose ids are equally far from each device's first one. */
 export interface Shape {
@@ -79,7 +86,6 @@ export class Selection {
     const { version } = schema;
     const selection = new Selection(schema.idsOf(request.devices));
     const { length } = selection.deviceIds;
-    for (const { from } of request.floors ?? []) selection.floors.push(from);
     const finder = new SeriesFinder(schema);
     const numbers = new Map<readonly number[], number>();
     for (let from = 0; from < length; from += DEVICES_PER_STEP) {
@@ -92,6 +98,7 @@ export class Selection {
       for (const id of schema.idsOf(changed ?? []))
         for (const at of selection.listingsOf(id)) selection.#lookUp(replica, request, finder, numbers, at, at + 1);
     }
+    selection.#addFloors(replica, request);
     for (const id of deletions.devices())
       for (const at of selection.listingsOf(id)) selection.#deletions.set(at, deletions.of(id));
     return selection;
@@ -100,14 +107,13 @@ export class Selection {
   /** `numbers` has the shape for each result of the finder. */
   #lookUp(
     { state }: ReadableReplica,
-    { seriesOf, floors = [] }: DevicesRequest,
+    { seriesOf }: DevicesRequest,
     finder: SeriesFinder,
     numbers: Map<readonly number[], number>,
     from: number,
     to: number,
   ): void {
     const { table } = state.schema;
-    const ttls = table.ttlClasses(floors);
     let steps: readonly number[] | undefined;
     let shape = 0;
     for (let at = from; at < to; at++) {
@@ -123,9 +129,16 @@ export class Selection {
       this.requested[at] = at;
       this.shapeOf[at] = shape;
       this.firstIds[at] = firstId;
-      this.floorOf[at] = ttls.of(id) + 1;
       if (firstId === NO_ID) this.#listedIds.set(at, finder.idsOf(id, series).slice(1));
     }
+  }
+
+  #addFloors(replica: ReadableReplica, { floors = [], range }: DevicesRequest): void {
+    const earliest = storedTimesOf(replica)?.from ?? MIN_TIME;
+    if (floors.every(({ from }) => from <= range.from || from <= earliest)) return;
+    const ttls = replica.state.schema.table.ttlClasses(floors);
+    for (const { from } of floors) this.floors.push(from);
+    for (let at = 0; at < this.floorOf.length; at++) this.floorOf[at] = ttls.of(this.deviceIds[at] as number) + 1;
   }
 
   #addShape(series: readonly ScannedSeries[], steps: readonly number[]): number {

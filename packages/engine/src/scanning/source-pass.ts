@@ -185,7 +185,8 @@ export class SourcePass {
 
   /** The start of a device's range. */
   lowOf(at: number): number {
-    return this.#lows[this.selection.floorOf[at] as number] as number;
+    const lows = this.#lows;
+    return lows[lows.length === 1 ? 0 : (this.selection.floorOf[at] as number)] as number;
   }
 
   /** True if a span of the current era overlaps a device's range. */

@@ -13,6 +13,8 @@ export interface CellBounds {
   readonly from: number;
   readonly to: number;
   readonly endPartition: number;
+  /** A hint that only this many consecutive windows will get rows. Pages are then no larger. */
+  readonly usedWindows?: number | undefined;
 }
 
 /** Cells that have rows, in ascending order of their keys. A key is `partition × grid.count + window`. */
@@ -94,9 +96,12 @@ export class Aggregation<Store extends CellStore = Accumulators> {
     this.accumulators = accumulators;
     this.#grid = grid;
     this.#bounds = bounds ?? { from: 0, to: grid.count, endPartition: Number.POSITIVE_INFINITY };
-    const { from, to } = this.#bounds;
+    const { from, to, usedWindows = to - from } = this.#bounds;
     this.#firstWindow = from;
-    this.#pageCells = Math.max(1, Math.min(PAGE_CELLS, to - from, Math.floor(PAGE_BYTES / accumulators.cellBytes)));
+    this.#pageCells = Math.max(
+      1,
+      Math.min(PAGE_CELLS, usedWindows, to - from, Math.floor(PAGE_BYTES / accumulators.cellBytes)),
+    );
     this.#resize(this.#nextCell + this.#pageCells);
   }
 
@@ -276,6 +281,8 @@ export class Aggregation<Store extends CellStore = Accumulators> {
     let { run } = cursor;
     let added = CELL_RUNS.count;
     let rows = 0;
+    let previous = -1;
+    let cell = EMPTY_CELL;
     for (; run < count && added < STEP_RUNS && rows <= maxRows; run++) {
       const partition = ids[run] as number;
       if (partition >= endPartition) continue;
@@ -283,7 +290,8 @@ export class Aggregation<Store extends CellStore = Accumulators> {
       const end = to[run] as number;
       const time = offsets[first] as number;
       if (time < earliest || (offsets[end - 1] as number) > latest) break;
-      const cell = this.#fill(partition, window);
+      if (partition !== previous) cell = this.#fill(partition, window);
+      previous = partition;
       const follows = this.joinsRuns && added > 0 && cells[added - 1] === cell && ends[added - 1] === first;
       if (!follows || time < (offsets[first - 1] as number)) {
         cells[added] = cell;

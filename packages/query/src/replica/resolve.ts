@@ -24,7 +24,7 @@ import { tagGroupOf } from "./series-tags.ts";
 /** What reads of points need. A task in a worker thread has this too. */
 export interface ScanContext {
   readonly fragment: Fragment;
-  readonly reader: Pick<EngineReader, "scan" | "fileStarts">;
+  readonly reader: Pick<EngineReader, "scan" | "fileStarts" | "storedTimes">;
   readonly budget: MemoryBudget;
   readonly signal: AbortSignal;
   readonly pacer: QueryPacer;

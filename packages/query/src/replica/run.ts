@@ -138,6 +138,7 @@ function fragmentReader(
     schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),
     scan: (request) => reader.scan({ ...request, floors, blocks }),
     last: (request, visitor) => reader.last({ ...request, floors }, visitor),
+    storedTimes: () => reader.storedTimes?.(),
     fileStarts: (range) => reader.fileStarts?.(range) ?? [],
     split: (request, costs) => reader.split?.({ ...request, floors, blocks }, costs) ?? Promise.resolve(undefined),
   };

@@ -12,7 +12,7 @@ import {
   requiredOf,
 } from "../../scanning/device-queue.ts";
 import { MAX_INDEX_BYTES } from "../../scanning/file-layer.ts";
-import { hasMuchInMemory } from "../../scanning/fleet-scan.ts";
+import { hasMuchInMemory, isFleet } from "../../scanning/fleet-scan.ts";
 import { IndexLocations } from "../../scanning/index-locations.ts";
 import { MemoryRows } from "../../scanning/memory-rows.ts";
 import type { ScanCosts, ScanPart, ScanRequest } from "../../scans.ts";
@@ -36,6 +36,9 @@ const MAX_TASK_BYTES = 2 * 1024 * 1024;
 const FLEET_DECODED_BYTES = 2 * 1024 * 1024;
 /** The cost of finding a device in a file, in values. */
 const LOOKUP_VALUES = 32;
+/** The costs of capturing a device, and of following its chain to one buffered row. */
+const CAPTURE_VALUES = 1024;
+const CHAINED_ROW_VALUES = 32;
 /** A device with more values in a file probably has blocks with statistics, of which each replaces many values. */
 const PACKED_VALUES = 128;
 const VALUES_PER_STATISTICS = 64;
@@ -77,7 +80,7 @@ export class ScanSplitter {
     }
     if (!hasFewLongDevices(this.#replica, this.#request)) {
       const values = this.#averageValues();
-      if (values * devices.length >= minValues && values >= resultValues) {
+      if (values * devices.length >= minValues && values >= resultValues + this.#describingValues()) {
         const tasks = Math.ceil(((values + resultValues) * devices.length) / taskValues);
         return this.#fleetParts(Math.ceil(devices.length / tasks));
       }
@@ -129,6 +132,17 @@ export class ScanSplitter {
         LOOKUP_VALUES + (usesStatistics ? Math.min(values, PACKED_VALUES + values / VALUES_PER_STATISTICS) : values);
     }
     return total;
+  }
+
+  /** The work of passing an average device to a thread, which the scan of a whole fleet in no order does not have. */
+  #describingValues(): number {
+    const replica = this.#replica;
+    const { devices, isUnordered, seriesOf } = this.#request;
+    if (this.#costs.isForced || isUnordered !== true || !isFleet(replica, devices.length)) return 0;
+    const { memtable, schema } = replica.state;
+    const rows =
+      memtable.buffers.logged().segments.reduce((sum, segment) => sum + segment.rows, 0) / schema.deviceCount;
+    return CAPTURE_VALUES + rows * (CHAINED_ROW_VALUES + requiredOf(seriesOf(0)).length);
   }
 
   async #sampledValues(): Promise<number> {

@@ -16,6 +16,7 @@ import {
 import type { StatisticsBatch, TimeRange } from "@ringtide/engine";
 import { sliceBatch } from "@ringtide/tsfile";
 import type { CellBounds } from "../../operators/aggregation.ts";
+import type { WindowGrid } from "../../operators/window-grid.ts";
 import { intersectRanges, isEmptyRange } from "../../ranges.ts";
 import { encodeSeries } from "../../wire/message.ts";
 import { paced, type Work } from "../../work.ts";
@@ -218,7 +219,7 @@ class PassReader {
 
   *#aggregate(pass: Pass, { grid, pivot, keepsEmptyWindows }: PlannedAggregation): Steps<Iterable<ResultBatch>> {
     const { fragment, budget } = this.#context;
-    const buffer = new CellBuffer(grid, this.#boundsOf(pass));
+    const buffer = new CellBuffer(grid, { ...this.#boundsOf(pass), usedWindows: this.#usedWindows(grid) });
     const { from, to } = buffer.bounds;
     const range = intersectRanges(fragment.range, { from: grid.first(from), to: grid.last(to - 1) });
     if (pivot === undefined) {
@@ -292,6 +293,13 @@ class PassReader {
       buffer.narrow(this.#boundsOf(pass));
     }
     pass.charge(buffer.sizeBytes, buffer.advice);
+  }
+
+  /** The windows from the replica's first row to its last. A held value lasts beyond those. */
+  #usedWindows(grid: WindowGrid): number | undefined {
+    const { reader, fragment } = this.#context;
+    const times = fragment.held === undefined && grid.count > 1 ? reader.storedTimes?.() : undefined;
+    return times && grid.lastBeginningBy(times.to) + 1 - grid.firstEndingFrom(times.from);
   }
 
   #boundsOf({ positions, endPartition }: Pass): CellBounds {
