@@ -165,7 +165,7 @@ it("does not merge late rows that overwrite none, unless the scan has an order",
     for await (const batch of fleet.host.engine.scan(request)) if (batch.kind === "rows") runs.push(batch.runs.count);
     return runs;
   };
-  expect(await runsOf(true)).toEqual([DEVICES.length, 4 * DEVICES.length]);
+  expect(await runsOf(true)).toEqual([4 * DEVICES.length, DEVICES.length]);
   expect(await runsOf(false)).toEqual([DEVICES.length]);
 });
 

@@ -126,7 +126,7 @@ export class Memtable {
   }
 
   /** For scans of the rows of all devices. */
-  get buffers(): Pick<RowBuffers, "count" | "describe" | "logged"> {
+  get buffers(): Pick<RowBuffers, "count" | "rowsPerBuffer" | "describe" | "logged"> {
     return this.#buffers;
   }
 

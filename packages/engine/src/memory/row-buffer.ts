@@ -322,6 +322,10 @@ export class RowBuffers {
     return this.#numbers.size;
   }
 
+  get rowsPerBuffer(): number {
+    return this.#log.rows / Math.max(1, this.count);
+  }
+
   describe(nth: number, facts: BufferFacts): void {
     const buffer = FIELDS * nth;
     const history = this.#get(buffer, HISTORY);

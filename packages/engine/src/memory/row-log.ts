@@ -31,6 +31,10 @@ export class RowLog {
     return this.#segments;
   }
 
+  get rows(): number {
+    return this.#rows;
+  }
+
   get sizeBytes(): number {
     return ROW_BYTES * this.#rows + SEGMENT_BYTES * this.#segments.length;
   }

@@ -64,7 +64,10 @@ export function* scanFleet(replica: ReadableReplica, request: ScanRequest, tools
       layers.push(new LogLayer(memtable, selection, endOf(layers) ?? MIN_TIME, isLeft));
   }
   yield* findOverlaps(selection, request, layers, isLeft);
-  yield* new SourcePass(selection, request, inverted(isLeft)).read(layers);
+  // A caller allocates its state for devices as they come. The order that has more runs then finds it sequentially.
+  const isMemoryFirst = replica.state.memtable.buffers.rowsPerBuffer > layers.length - 1;
+  const inOrder = isMemoryFirst ? [...layers.slice(-1), ...layers.slice(0, -1)] : layers;
+  yield* new SourcePass(selection, request, inverted(isLeft)).read(inOrder);
   return positionsOf(isLeft);
 }
 

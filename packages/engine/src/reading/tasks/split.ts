@@ -139,9 +139,7 @@ export class ScanSplitter {
     const replica = this.#replica;
     const { devices, isUnordered, seriesOf } = this.#request;
     if (this.#costs.isForced || isUnordered !== true || !isFleet(replica, devices.length)) return 0;
-    const { memtable, schema } = replica.state;
-    const rows =
-      memtable.buffers.logged().segments.reduce((sum, segment) => sum + segment.rows, 0) / schema.deviceCount;
+    const rows = replica.state.memtable.buffers.rowsPerBuffer;
     return CAPTURE_VALUES + rows * (CHAINED_ROW_VALUES + requiredOf(seriesOf(0)).length);
   }
 
