@@ -78,6 +78,18 @@ function sumValues(values: Float64Array, present: Uint8Array | undefined, from: 
 /** Saves the separate pass that converts INT64 values. */
 function sumIntegers(halves: Int32Array, from: number, to: number): number {
   let sum = 0;
+  let row = from;
+  // Values from 0 to 2^19 need no conversion, and `SUMMED_ROWS` of them cannot overflow.
+  for (; row < to; row++) {
+    const low = halves[2 * row] as number;
+    if (((low >>> 19) | (halves[2 * row + 1] as number)) !== 0) break;
+    sum = (sum + low) | 0;
+  }
+  return row === to ? sum : sumLargeIntegers(halves, row, to, sum);
+}
+
+function sumLargeIntegers(halves: Int32Array, from: number, to: number, before: number): number {
+  let sum = before;
   for (let row = from; row < to; row++) sum += roundedAt(halves, row);
   return sum;
 }
