@@ -2,7 +2,13 @@
 
 import type { Pacer } from "@ringtide/common";
 import type { DataFile } from "../files/data-file.ts";
-import { type CapturedDevice, captureDevice, DeviceQueue, type ReadableReplica } from "../scanning/device-queue.ts";
+import {
+  type CapturedDevice,
+  captureDevice,
+  DeviceQueue,
+  type ReadableReplica,
+  storedTimesOf,
+} from "../scanning/device-queue.ts";
 import type { ScanTools } from "../scanning/file-layer.ts";
 import { isFleet, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
 import { runSteps, type Steps, stepsOf, waitFor } from "../scanning/source-pass.ts";
@@ -62,7 +68,8 @@ export function scanTools(limits: ReadLimits, pacer: Pacer): ScanTools {
 function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: ScanTools): Steps {
   const { devices, range, signal, isUnordered } = request;
   signal.throwIfAborted();
-  if (range.from > range.to) return;
+  const stored = storedTimesOf(replica) ?? range;
+  if (range.from > range.to || range.to < stored.from || range.from > stored.to) return;
   const areLong = hasFewLongDevices(replica, request);
   const left =
     isUnordered === true && !areLong && isFleet(replica, devices.length)
