@@ -34,8 +34,8 @@ function writeRow(host: Host, device: string, time: number, measurements = ["a",
 async function compare({ engine }: Host, options: Partial<DevicesRequest> = {}): Promise<number> {
   const { signal } = new AbortController();
   const request = { devices: DEVICES, seriesOf: () => SERIES, range: ALWAYS, signal, ...options };
-  // This also caches the last points of packs.
-  const expected = await lastOf(engine, request);
+  // The engine searches the points one by one if a request lists a device twice.
+  const expected = (await lastOf(engine, { ...request, devices: [...DEVICES, FIRST] })).slice(0, -1);
   const found = DEVICES.map((): Point[] => []);
   let asRows = 0;
   const rows = ({ runs, times, columns }: ScanBatch): void => {

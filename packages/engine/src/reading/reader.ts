@@ -1,5 +1,5 @@
 import { type Clock, Pacer } from "@ringtide/common";
-import { DataType, seriesTypeOf, valueAs } from "@ringtide/tsfile";
+import { type Column, DataType, seriesTypeOf, type Value, valueAs, valueAt } from "@ringtide/tsfile";
 import type { PieceRequest, ScannedSeries, SeriesPiece } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { type CapturedDevice, captureDevice, NO_ID, storedTimesOf } from "../scanning/device-queue.ts";
@@ -85,11 +85,11 @@ export class Reader {
   async #lastOfMany(request: DevicesRequest, visitor: LastVisitor, pacer: Pacer): Promise<readonly number[]> {
     const options = this.#options;
     let left: Uint32Array | undefined;
-    if (visitor.rows !== undefined && isFleet(options, request.devices.length)) {
-      const steps = readLastRows(options, request, visitor.takesPartialRows === true, scanTools(options.limits, pacer));
+    if (isFleet(options, request.devices.length)) {
+      const steps = readLastRows(options, request, visitor, scanTools(options.limits, pacer));
       const batches = runSteps(steps, pacer, request.signal);
       let next = await batches.next();
-      for (; next.done !== true; next = await batches.next()) visitor.rows(next.value as ScanBatch);
+      for (; next.done !== true; next = await batches.next()) visitRows(visitor, next.value as ScanBatch);
       left = next.value;
     }
     return left?.length === 0 ? [] : lastOfDevices(options, request, visitor, pacer, left);
@@ -104,5 +104,25 @@ export class Reader {
     const { id, wanted, inMemory, deletions } = captureDevice(this.#options, read, 0, true);
     const snapshot = { deviceId: id, files: id === NO_ID ? [] : files(), inMemory, deletions };
     return seriesPieces(snapshot, wanted[0] as Wanted, request, limits, new Pacer(clock));
+  }
+}
+
+/** Each run is one row, with a value for each series unless the visitor takes partial rows. */
+function visitRows(visitor: LastVisitor, batch: ScanBatch): void {
+  if (visitor.rows !== undefined) {
+    visitor.rows(batch);
+    return;
+  }
+  const { runs, times, columns } = batch;
+  let offset = -1;
+  let time = 0n;
+  for (let run = 0; run < runs.count; run++) {
+    const row = runs.from[run] as number;
+    if (times.offsets[row] !== offset) {
+      offset = times.offsets[row] as number;
+      time = times.base + BigInt(offset);
+    }
+    for (let series = 0; series < columns.length; series++)
+      visitor.point(runs.ids[run] as number, series, time, valueAt(columns[series] as Column, row) as Value);
   }
 }

@@ -48,11 +48,11 @@ export class FileLayer implements Layer {
 
   read(pass: SourcePass): Steps {
     const views = new PackViews(pass);
-    return this.forEachEntry(pass, (entries) => this.#readEntries(pass, views, entries));
+    return this.forEachEntry(pass, MAX_INDEX_BYTES, (entries) => this.#readEntries(pass, views, entries));
   }
 
-  /** Loads the entries of the pass's devices, some at a time. */
-  *forEachEntry(pass: SourcePass, use: (entries: LoadedEntries) => Steps): Steps {
+  /** Loads the entries of the pass's devices, some at a time. An entry of one device is loaded only up to `maxOwnBytes`. */
+  *forEachEntry(pass: SourcePass, maxOwnBytes: number, use: (entries: LoadedEntries) => Steps): Steps {
     const { file } = this;
     const { selection, isRead } = pass;
     const places = yield* waitFor(file.entriesOf(pass.deviceIds, this.#tools.pacer));
@@ -65,7 +65,7 @@ export class FileLayer implements Layer {
         const { deviceId, length } = place;
         const listings = deviceId === undefined ? [] : selection.listingsOf(deviceId).filter((at) => isRead[at] === 1);
         if (deviceId !== undefined && listings.length === 0) continue;
-        const isLarge = deviceId !== undefined && length > MAX_INDEX_BYTES;
+        const isLarge = deviceId !== undefined && length > maxOwnBytes;
         found.push({ listings, entry: isLarge ? undefined : indexes.entryOf(file, place) });
       }
       if (!indexes.isLoaded) yield indexes.load();

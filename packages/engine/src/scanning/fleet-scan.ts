@@ -21,6 +21,7 @@ import { isOutput, type Layer, SourcePass, type Steps, stepsOf } from "./source-
 export const SLICE_DEVICES = 4096;
 /** The rows that are merged at a time. */
 const MERGED_BYTES = 4 * 1024 * 1024;
+const FIRST_MERGED_DEVICES = 256;
 /** If a filter or statistics could spare blocks, a device is read by itself once its merge has this size. */
 const MAX_SPARED_BYTES = 128 * 1024;
 const FLEET_SHARE = 1 / 16;
@@ -85,13 +86,10 @@ export function* scanSlice(
   const layers = [...files.map((file) => new FileLayer(file, tools)), new MemoryLayer(small, isMerged)];
   yield* findOverlaps(selection, request, layers, isMerged);
   yield* new SourcePass(selection, request, inverted(isMerged)).read(layers);
-  const merged = positionsOf(isMerged);
-  const merger = merged.length === 0 ? undefined : new Merger(selection, request, layers);
-  for (let next = 0, count = merged.length; merger !== undefined && next < merged.length; ) {
-    if (yield* merger.read(merged.subarray(next, next + count))) next += count;
-    else count = Math.ceil(count / 4);
-  }
-  for (const device of [...large, ...(merger?.large ?? []).map((at) => small[at] as CapturedDevice)])
+  const unmerged = isMerged.includes(1)
+    ? yield* new Merger(selection, request, layers).read(positionsOf(isMerged))
+    : [];
+  for (const device of [...large, ...unmerged.map((at) => small[at] as CapturedDevice)])
     yield* stepsOf(tools.scanAlone(device, files, request));
 }
 
@@ -111,7 +109,7 @@ export function positionsOf(flags: Uint8Array): Uint32Array {
 /** Copies the rows of some devices from all layers, oldest first, and merges them. */
 class Merger {
   /** The positions of the devices that have too many rows for that. */
-  readonly large: number[] = [];
+  readonly #large: number[] = [];
   readonly #selection: Selection;
   readonly #request: ScanRequest;
   readonly #layers: readonly Layer[];
@@ -131,8 +129,19 @@ class Merger {
     this.#maxDeviceBytes = maySpare ? MAX_SPARED_BYTES : MAX_DEVICE_BYTES;
   }
 
-  /** Returns false, without a result, if it must be called again with fewer devices. */
-  *read(positions: Uint32Array): Steps<boolean> {
+  /** Reads as many devices at a time as fit into memory. Returns those that it has left out, because they are large. */
+  *read(positions: Uint32Array): Steps<readonly number[]> {
+    for (let next = 0, count = FIRST_MERGED_DEVICES; next < positions.length; ) {
+      const some = positions.subarray(next, next + count);
+      const bytes = yield* this.#readSome(some);
+      if (bytes !== undefined) next += count;
+      count = Math.ceil(some.length * (bytes === undefined ? 1 / 4 : Math.min(4, MERGED_BYTES / 2 / bytes)));
+    }
+    return this.#large;
+  }
+
+  /** Returns the memory of the rows. It is undefined, and there is no result, if it must be called with fewer devices. */
+  *#readSome(positions: Uint32Array): Steps<number | undefined> {
     const { devices, seriesOf, range, signal, needsDevice, blocks, descending } = this.#request;
     const isRead = new Uint8Array(this.#bytes.length);
     for (const at of positions) {
@@ -143,24 +152,25 @@ class Merger {
     }
     const counts: BlockCounts | undefined = blocks && { inRange: 0, decoded: 0, rows: 0, files: new Set() };
     const request = { devices, seriesOf, range, signal, needsDevice, blocks: counts };
-    const largeBefore = this.large.length;
+    const largeBefore = this.#large.length;
     for (const step of new SourcePass(this.#selection, request, isRead).read(this.#layers)) {
       if (isOutput(step)) this.#add(step as ScanBatch, isRead);
       yield isOutput(step) ? undefined : step;
       // The blocks of a large device are counted when it is read by itself, so they must not be among these counts.
-      const hasWrongCounts = counts !== undefined && this.large.length > largeBefore;
+      const hasWrongCounts = counts !== undefined && this.#large.length > largeBefore;
       if (!hasWrongCounts && (this.#collector.sizeBytes <= MERGED_BYTES || positions.length === 1)) continue;
       this.#collector.take();
-      return false;
+      return undefined;
     }
     if (blocks !== undefined && counts !== undefined) addCounts(counts, blocks);
+    const { sizeBytes } = this.#collector;
     const eras = this.#collector.take();
     for (const batch of descending === true ? eras.reverse() : eras) {
       this.#buffer.clear();
       const merged = mergeRuns(batch, (device) => isRead[this.#positions.get(device) as number] === 1, this.#buffer);
       yield merged.rows === 0 ? undefined : descending === true ? reverseRuns(merged) : merged;
     }
-    return true;
+    return sizeBytes;
   }
 
   #add(batch: ScanBatch, isRead: Uint8Array): void {
@@ -176,7 +186,7 @@ class Merger {
       else {
         this.#bytes[at] = Number.POSITIVE_INFINITY;
         isRead[at] = 0;
-        this.large.push(at);
+        this.#large.push(at);
       }
     }
     this.#collector.copyPending();

@@ -3,11 +3,11 @@
  * device's latest row, so only that row is read.
  */
 
-import { ERA_SPAN, hasBit, MAX_TIME, type PackRows } from "@ringtide/tsfile";
+import { ERA_SPAN, hasBit, isBytesType, MAX_TIME, type PackRows } from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
-import type { DevicesRequest } from "../scans.ts";
+import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { ReadableReplica } from "./device-queue.ts";
-import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
+import { FileLayer, type LoadedEntries, MAX_INDEX_BYTES, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
 import { columnReaderOf, forEachView, type PackView, PackViews } from "./pack-reader.ts";
@@ -25,18 +25,22 @@ const NO_VERSION = -1;
 export function* readLastRows(
   replica: ReadableReplica,
   request: DevicesRequest,
-  takesPartialRows: boolean,
+  { rows, takesPartialRows = false }: LastVisitor,
   tools: ScanTools,
 ): Steps<Uint32Array> {
   const selection = yield* Selection.ofRequest(replica, request);
-  if (selection.nextListing !== undefined) return selection.requested;
+  // For a visitor of single points, the search by series bounds the memory of texts, and returns optional series.
+  const needsSearch = selection.shapes.some(
+    ({ series, types }) => types.some(isBytesType) || types.length < series.length,
+  );
+  if (selection.nextListing !== undefined || (needsSearch && rows === undefined)) return selection.requested;
   const search = new LatestRows(selection, request, takesPartialRows);
   const files = replica.files().map((file) => new FileLayer(file, tools));
   const memtables = [...replica.flushing(), replica.state.memtable];
   const memory = memtables.map((memtable, i) => search.searchMemory(memtable, files.length + i));
   for (const [version, layer] of Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime))) {
     if (layer.maxTime < request.range.from || !search.selectEndingBy(layer.maxTime)) break;
-    yield* layer.forEachEntry(search.pass, (entries) => search.searchEntries(entries, version));
+    yield* layer.forEachEntry(search.pass, 0, (entries) => search.searchEntries(entries, version));
   }
   const versions = search.dropHidden();
   for (const [i, buffers] of memory.entries())
@@ -183,7 +187,7 @@ class LatestRows {
   readFile(layer: FileLayer, version: number): Steps {
     const { isRead } = this.pass;
     for (let at = 0; at < isRead.length; at++) isRead[at] = this.#versions[at] === version ? 1 : 0;
-    return layer.forEachEntry(this.pass, ({ packs }) =>
+    return layer.forEachEntry(this.pass, MAX_INDEX_BYTES, ({ packs }) =>
       forEachView(
         layer.file,
         packs,
