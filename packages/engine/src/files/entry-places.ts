@@ -16,12 +16,14 @@ export async function entryPlaces(
   pacer: Pacer,
 ): Promise<EntryPlace[]> {
   const places = new Map<number, Range & { deviceId: number | undefined }>();
+  let known: (Range & { deviceId: number | undefined }) | undefined;
   for (let i = 0; i < deviceIds.length; i++) {
     if ((i + 1) % DEVICES_PER_STEP === 0) await pacer.pace();
     const deviceId = deviceIds[i] as number;
     const range = locator.indexOf(deviceId);
     if (range === undefined) continue;
-    const known = places.get(range.start);
+    // Neighbors in the order of the file share their pack.
+    if (known?.start !== range.start) known = places.get(range.start);
     if (known === undefined)
       places.set(range.start, { start: range.start, length: range.length, crc: range.crc, deviceId });
     else if (known.deviceId !== deviceId) known.deviceId = undefined;

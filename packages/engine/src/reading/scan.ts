@@ -10,7 +10,7 @@ import {
   storedTimesOf,
 } from "../scanning/device-queue.ts";
 import type { ScanTools } from "../scanning/file-layer.ts";
-import { isFleet, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
+import { isFleet, MergeMemory, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
 import { runSteps, type Steps, stepsOf, waitFor } from "../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
@@ -77,6 +77,7 @@ function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: Sca
       : undefined;
   if (left?.length === 0) return;
   const queue = yield* waitFor(DeviceQueue.of(replica, request, tools.pacer, left));
+  const memory = new MergeMemory();
   while (!queue.isEmpty) {
     const all = replica.files();
     const files = all.filter((file) => file.mayHaveTimes(range));
@@ -99,6 +100,6 @@ function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: Sca
       pausedAt = lookups;
       yield;
     }
-    yield* scanSlice(slice, files, request, tools);
+    yield* scanSlice(slice, files, request, tools, memory);
   }
 }

@@ -21,6 +21,9 @@ import { isOutput, type Layer, SourcePass, type Steps, stepsOf } from "./source-
 export const SLICE_DEVICES = 4096;
 /** The rows that are merged at a time. */
 const MERGED_BYTES = 4 * 1024 * 1024;
+/** A merge aims at this share of that, by the size of the previous one. */
+const MERGED_SHARE = 3 / 4;
+const MERGE_GROWTH = 8;
 const FIRST_MERGED_DEVICES = 256;
 /** If a filter or statistics could spare blocks, a device is read by itself once its merge has this size. */
 const MAX_SPARED_BYTES = 128 * 1024;
@@ -78,6 +81,7 @@ export function* scanSlice(
   files: readonly ScannedFile[],
   request: ScanRequest,
   tools: ScanTools,
+  memory: MergeMemory,
 ): Steps {
   const needed = all.filter(({ at }) => request.needsDevice?.(at) !== false);
   const { small = [], large = [] } = Object.groupBy(needed, (device) => (hasMuchInMemory(device) ? "large" : "small"));
@@ -87,7 +91,7 @@ export function* scanSlice(
   yield* findOverlaps(selection, request, layers, isMerged);
   yield* new SourcePass(selection, request, inverted(isMerged)).read(layers);
   const unmerged = isMerged.includes(1)
-    ? yield* new Merger(selection, request, layers).read(positionsOf(isMerged))
+    ? yield* new Merger(selection, request, layers, memory).read(positionsOf(isMerged))
     : [];
   for (const device of [...large, ...unmerged.map((at) => small[at] as CapturedDevice)])
     yield* stepsOf(tools.scanAlone(device, files, request));
@@ -106,6 +110,14 @@ export function positionsOf(flags: Uint8Array): Uint32Array {
   return new Uint32Array(positions);
 }
 
+/** What the merges of a scan pass on from slice to slice. */
+export class MergeMemory {
+  readonly collector = new RunCollector();
+  readonly buffer = new DecodeBuffer();
+  /** How many devices probably fit. */
+  devices = FIRST_MERGED_DEVICES;
+}
+
 /** Copies the rows of some devices from all layers, oldest first, and merges them. */
 class Merger {
   /** The positions of the devices that have too many rows for that. */
@@ -113,14 +125,14 @@ class Merger {
   readonly #selection: Selection;
   readonly #request: ScanRequest;
   readonly #layers: readonly Layer[];
-  readonly #collector = new RunCollector();
-  readonly #buffer = new DecodeBuffer();
+  readonly #memory: MergeMemory;
   readonly #maxDeviceBytes: number;
   /** The position in the selection of each position in the request. */
   readonly #positions = new Map<number, number>();
   readonly #bytes: Float64Array;
 
-  constructor(selection: Selection, request: ScanRequest, layers: readonly Layer[]) {
+  constructor(selection: Selection, request: ScanRequest, layers: readonly Layer[], memory: MergeMemory) {
+    this.#memory = memory;
     this.#selection = selection;
     this.#request = request;
     this.#layers = layers;
@@ -131,11 +143,13 @@ class Merger {
 
   /** Reads as many devices at a time as fit into memory. Returns those that it has left out, because they are large. */
   *read(positions: Uint32Array): Steps<readonly number[]> {
-    for (let next = 0, count = FIRST_MERGED_DEVICES; next < positions.length; ) {
-      const some = positions.subarray(next, next + count);
+    for (let next = 0; next < positions.length; ) {
+      const some = positions.subarray(next, next + this.#memory.devices);
       const bytes = yield* this.#readSome(some);
-      if (bytes !== undefined) next += count;
-      count = Math.ceil(some.length * (bytes === undefined ? 1 / 4 : Math.min(4, MERGED_BYTES / 2 / bytes)));
+      if (bytes !== undefined) next += some.length;
+      const growth =
+        bytes === undefined ? 1 / MERGE_GROWTH : Math.min(MERGE_GROWTH, (MERGED_SHARE * MERGED_BYTES) / bytes);
+      this.#memory.devices = Math.ceil(some.length * growth);
     }
     return this.#large;
   }
@@ -158,16 +172,20 @@ class Merger {
       yield isOutput(step) ? undefined : step;
       // The blocks of a large device are counted when it is read by itself, so they must not be among these counts.
       const hasWrongCounts = counts !== undefined && this.#large.length > largeBefore;
-      if (!hasWrongCounts && (this.#collector.sizeBytes <= MERGED_BYTES || positions.length === 1)) continue;
-      this.#collector.take();
+      if (!hasWrongCounts && (this.#memory.collector.sizeBytes <= MERGED_BYTES || positions.length === 1)) continue;
+      this.#memory.collector.take();
       return undefined;
     }
     if (blocks !== undefined && counts !== undefined) addCounts(counts, blocks);
-    const { sizeBytes } = this.#collector;
-    const eras = this.#collector.take();
+    const { sizeBytes } = this.#memory.collector;
+    const eras = this.#memory.collector.take();
     for (const batch of descending === true ? eras.reverse() : eras) {
-      this.#buffer.clear();
-      const merged = mergeRuns(batch, (device) => isRead[this.#positions.get(device) as number] === 1, this.#buffer);
+      this.#memory.buffer.clear();
+      const merged = mergeRuns(
+        batch,
+        (device) => isRead[this.#positions.get(device) as number] === 1,
+        this.#memory.buffer,
+      );
       yield merged.rows === 0 ? undefined : descending === true ? reverseRuns(merged) : merged;
     }
     return sizeBytes;
@@ -182,14 +200,14 @@ class Merger {
       if (isRead[at] === 0) continue;
       (this.#bytes[at] as number) += rowBytes * ((to[run] as number) - (from[run] as number));
       if ((this.#bytes[at] as number) <= this.#maxDeviceBytes)
-        this.#collector.add(ids[run] as number, series, batch, from[run] as number, to[run] as number);
+        this.#memory.collector.add(ids[run] as number, series, batch, from[run] as number, to[run] as number);
       else {
         this.#bytes[at] = Number.POSITIVE_INFINITY;
         isRead[at] = 0;
         this.#large.push(at);
       }
     }
-    this.#collector.copyPending();
+    this.#memory.collector.copyPending();
   }
 }
 

@@ -158,13 +158,16 @@ export class SourcePass {
       if (isRead[at] === 1 && !needsDevice(requested[at] as number)) isRead[at] = 0;
   }
 
-  /** The ids of the devices that are read, or of all if those are most. */
+  /** The ids of the devices that are read. */
   get deviceIds(): Uint32Array {
     const { isRead } = this;
     const { deviceIds } = this.selection;
     let count = 0;
     for (let at = 0; at < isRead.length; at++) count += isRead[at] as number;
-    return 2 * count > isRead.length ? deviceIds : deviceIds.filter((_, at) => isRead[at] === 1);
+    if (count === isRead.length) return deviceIds;
+    const ids = new Uint32Array(count);
+    for (let at = 0, next = 0; next < count; at++) if (isRead[at] === 1) ids[next++] = deviceIds[at] as number;
+    return ids;
   }
 
   /** The id that a device has in runs. */

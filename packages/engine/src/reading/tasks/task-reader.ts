@@ -3,7 +3,7 @@ import { type ColumnBatch, openBlock } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../../api.ts";
 import { type FileBlocks, memberBlocks } from "../../files/file-blocks.ts";
 import { CapturedDevice } from "../../scanning/device-queue.ts";
-import { SLICE_DEVICES, scanSlice } from "../../scanning/fleet-scan.ts";
+import { MergeMemory, SLICE_DEVICES, scanSlice } from "../../scanning/fleet-scan.ts";
 import { runSteps } from "../../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest, TaskCounts, TaskData } from "../../scans.ts";
 import { DecodedSource } from "../../sources/decoded-source.ts";
@@ -65,10 +65,11 @@ export class TaskReader {
       return;
     }
     const tools = scanTools(limits, this.#pacer);
+    const memory = new MergeMemory();
     for (let first = 0; first < sent.length; first += SLICE_DEVICES) {
       const slice = sent.slice(first, first + SLICE_DEVICES).map((device, i) => capturedOf(device, request, first + i));
       const files = this.#files.filter((file) => file.mayHaveTimes(request.range));
-      yield* runSteps(scanSlice(slice, files, request, tools), this.#pacer, request.signal);
+      yield* runSteps(scanSlice(slice, files, request, tools, memory), this.#pacer, request.signal);
     }
   }
 
