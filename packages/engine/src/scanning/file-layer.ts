@@ -65,7 +65,7 @@ export class FileLayer implements Layer {
         const { deviceId, length } = place;
         const listings = deviceId === undefined ? [] : selection.listingsOf(deviceId).filter((at) => isRead[at] === 1);
         if (deviceId !== undefined && listings.length === 0) continue;
-        const isLarge = deviceId !== undefined && length > maxOwnBytes;
+        const isLarge = deviceId !== undefined && length > maxOwnBytes && file.cachedPack(place.start) === undefined;
         found.push({ listings, entry: isLarge ? undefined : indexes.entryOf(file, place) });
       }
       if (!indexes.isLoaded) yield indexes.load();
