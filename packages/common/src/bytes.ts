@@ -225,7 +225,8 @@ export class ByteWriter {
   /** A safe integer ≥ 0, in groups of seven bits, lowest first (LEB128). */
   varint(value: number): this {
     let rest = value;
-    for (; rest > 0x7f; rest = Math.floor(rest / 128)) this.u8(rest | 0x80);
+    // Division is slow, but a shift takes only 32 bits.
+    for (; rest > 0x7f; rest = rest < 2 ** 31 ? rest >> 7 : Math.floor(rest / 128)) this.u8(rest | 0x80);
     return this.u8(rest);
   }
   i64(value: bigint): this {

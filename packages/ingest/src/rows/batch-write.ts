@@ -35,15 +35,7 @@ import {
   storedType,
   tabletBatches,
 } from "@ringtide/tsfile";
-import {
-  DeviceValues,
-  halvesOf,
-  MAX_BATCH_ROWS,
-  needsBlock,
-  pathTooLong,
-  type Reason,
-  type Refusal,
-} from "./device-values.ts";
+import { DeviceValues, halvesOf, needsBlock, pathTooLong, type Reason, type Refusal } from "./device-values.ts";
 import type { EventCounts } from "./event-counts.ts";
 import type { Layout, ParsedRows } from "./parsed-rows.ts";
 
@@ -131,7 +123,7 @@ export class BatchWrite {
   #specialDevices(): ReadonlySet<string> {
     const batch = this.#batch;
     const hasLearned = this.#parts.learned.usedBytes > 0;
-    const special = new Set(batch.devicesWithMoreRows(MAX_BATCH_ROWS));
+    const special = new Set(batch.devicesWithManyRows());
     for (let row = 0; row < batch.rows; row++) {
       const device = batch.devices[row] as string;
       if (needsBlock(batch, row) || (hasLearned && this.#learnedOf(device) !== undefined)) special.add(device);

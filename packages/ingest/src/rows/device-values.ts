@@ -16,7 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import { converted } from "./conversion.ts";
 import type { EventCounts } from "./event-counts.ts";
-import type { Layout, ParsedRows } from "./parsed-rows.ts";
+import { type Layout, MAX_BATCH_ROWS, type ParsedRows } from "./parsed-rows.ts";
 
 /** Why values are not written. The message names the series. */
 export interface Reason {
@@ -48,8 +48,6 @@ export interface Hints {
   readonly isTrusted: boolean;
 }
 
-/** A device with more rows is sent as a tablet. The memtable would split a smaller block into rows anyway. */
-export const MAX_BATCH_ROWS = 16;
 /** A row with more text is sent as a block, which the memtable need not copy. */
 const MAX_ROW_TEXT_BYTES = 20 * 1024;
 

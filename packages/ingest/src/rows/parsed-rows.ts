@@ -40,6 +40,9 @@ export function layoutFor(measurements: readonly string[], types: readonly Field
 const ROW_BYTES = 96;
 const CELL_BYTES = 16;
 
+/** A device with more rows is sent as a tablet. The memtable would split a smaller block into rows anyway. */
+export const MAX_BATCH_ROWS = 16;
+
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The MQTT messages from which a batch was read. Unlike line protocol over HTTP, they do not declare types. */
@@ -138,19 +141,19 @@ export class ParsedRows extends RowBuilder {
     return hash;
   }
 
-  /** Returns the devices that have more than `limit` rows. */
-  devicesWithMoreRows(limit: number): readonly string[] {
+  /** Returns the devices that have more than MAX_BATCH_ROWS rows. */
+  devicesWithManyRows(): readonly string[] {
     const { devices, known } = this;
-    if (devices.length <= limit) return [];
+    if (devices.length <= MAX_BATCH_ROWS) return [];
     // Counting by hash needs no map, and rules out nearly all devices of a fleet.
     const byHash = new Uint32Array(known.length === devices.length ? known.length : 0);
     const placeOf = (row: number): number => ((known[row]?.slotHash ?? 0) & 0x7fffffff) % byHash.length;
     for (let row = 0; row < byHash.length; row++) byHash[placeOf(row)] = (byHash[placeOf(row)] as number) + 1;
     const counts = new Map<string, number>();
     for (let row = 0; row < devices.length; row++)
-      if (byHash.length === 0 || (byHash[placeOf(row)] as number) > limit)
+      if (byHash.length === 0 || (byHash[placeOf(row)] as number) > MAX_BATCH_ROWS)
         counts.set(devices[row] as string, (counts.get(devices[row] as string) ?? 0) + 1);
-    return Array.from(counts).flatMap(([device, count]) => (count > limit ? device : []));
+    return Array.from(counts).flatMap(([device, count]) => (count > MAX_BATCH_ROWS ? device : []));
   }
 
   /** The size of the texts of a row. */

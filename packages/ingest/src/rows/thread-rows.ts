@@ -15,6 +15,8 @@ export interface PackedRows {
   /** The format of each layout, and the memory of the batch. */
   readonly widths: Uint8Array;
   readonly memory: Uint8Array<ArrayBuffer>;
+  readonly summary: ReturnType<RowBatch["summary"]>;
+  readonly devicesWithManyRows: readonly string[];
 }
 
 const NUMBERS = 4;
@@ -23,11 +25,13 @@ const NO_NUMBER = -1;
 /** Rows that a thread parses. It also builds their batch, so that the event loop need not visit each value. */
 export class ThreadRows extends ParsedRows {
   #batch: RowBatch | undefined;
+  #devicesWithManyRows: readonly string[] | undefined;
 
   /** `devices` has the path of each row, or its number. */
   pack(devices: readonly (string | number)[]): PackedRows {
     assert(this.known.length === this.rows, "all rows have hashes");
-    const { formats, memory } = this.finish();
+    const batch = this.finish();
+    const { formats, memory } = batch;
     const layouts = new Map<Layout, number>();
     const widths = new ByteWriter();
     const numbers = new Int32Array(NUMBERS * this.rows);
@@ -51,6 +55,8 @@ export class ThreadRows extends ParsedRows {
       texts: this.texts.slice(0, this.textBytes),
       widths: widths.finish(),
       memory: bytesOf(memory).slice(),
+      summary: batch.summary(),
+      devicesWithManyRows: this.devicesWithManyRows(),
     };
   }
 
@@ -86,7 +92,8 @@ export class ThreadRows extends ParsedRows {
       cell += format.types.length + 1;
       at += format.sizeAt(memory, at);
     }
-    rows.#batch = new RowBatch(rows.devices, formats, starts, memory, rows.known);
+    rows.#batch = new RowBatch(rows.devices, formats, starts, memory, rows.known, packed.summary);
+    rows.#devicesWithManyRows = packed.devicesWithManyRows;
     return rows;
   }
 
@@ -99,6 +106,10 @@ export class ThreadRows extends ParsedRows {
     this.textBytes = texts.length;
     this.cells = types.length;
     this.rowStart = types.length;
+  }
+
+  override devicesWithManyRows(): readonly string[] {
+    return this.#devicesWithManyRows ?? super.devicesWithManyRows();
   }
 
   override finish(rows?: readonly number[]): RowBatch {

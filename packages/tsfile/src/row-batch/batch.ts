@@ -19,6 +19,13 @@ export interface KnownPath {
   deviceId: number;
 }
 
+/** What a batch finds by visiting all its rows. Another thread can do that for it. */
+interface Summary {
+  readonly prefix: string;
+  readonly timeRange: { readonly from: bigint; readonly to: bigint };
+  readonly maxBytes: number;
+}
+
 const NONE_KNOWN: readonly KnownPath[] = [];
 
 /**
@@ -35,6 +42,7 @@ export class RowBatch<Device extends string | number = string> {
   /** For each row, or empty. It stays on this node, and `devices` alone says where a row is written. */
   readonly known: readonly (KnownPath | undefined)[];
   #prefix: string | undefined;
+  #maxBytes: number | undefined;
   #timeRange: { readonly from: bigint; readonly to: bigint } | undefined;
 
   constructor(
@@ -43,12 +51,22 @@ export class RowBatch<Device extends string | number = string> {
     starts: readonly number[],
     memory: DataView,
     known: readonly (KnownPath | undefined)[] = NONE_KNOWN,
+    summary?: Summary,
   ) {
     this.devices = devices;
     this.formats = formats;
     this.starts = starts;
     this.memory = memory;
     this.known = known;
+    this.#prefix = summary?.prefix;
+    this.#maxBytes = summary?.maxBytes;
+    this.#timeRange = summary?.timeRange;
+  }
+
+  /** Undefined if there are no rows. */
+  summary(this: RowBatch): Summary | undefined {
+    if (this.rows === 0) return undefined;
+    return { prefix: this.commonPrefix(), timeRange: this.timeRange, maxBytes: this.maxBytes() };
   }
 
   get rows(): number {
@@ -91,6 +109,7 @@ export class RowBatch<Device extends string | number = string> {
 
   /** An upper bound for the size of the batch in a message. */
   maxBytes(this: RowBatch): number {
+    if (this.#maxBytes !== undefined) return this.#maxBytes;
     const { devices, formats, starts, memory } = this;
     const seen = this.rows > 1 ? new Set<RowFormat>() : undefined;
     let bytes = 0;
@@ -102,6 +121,7 @@ export class RowBatch<Device extends string | number = string> {
       seen?.add(format);
       bytes += format.layout.bytes.length + COLUMN_BYTES * (format.columns.length + 1);
     }
+    this.#maxBytes = bytes;
     return bytes;
   }
 

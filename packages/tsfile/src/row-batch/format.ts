@@ -14,7 +14,7 @@ import { DataType, isBytesType, type Value } from "../types.ts";
 export const TWO_32 = 2 ** 32;
 /** The bits of a time's upper half that belong to its offset within the era. */
 export const ERA_SHIFT = 20;
-export const OFFSET_MASK = (1 << ERA_SHIFT) - 1;
+const OFFSET_MASK = (1 << ERA_SHIFT) - 1;
 /** The largest base. Below it, scaling by a power of ten and rounding gives exact integers. */
 export const MAX_BASE = 2 ** 50;
 export const POWERS_OF_TEN: readonly number[] = Array.from({ length: 13 }, (_, power) => Number(`1e${power}`));
