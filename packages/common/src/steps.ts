@@ -8,10 +8,7 @@ import type { Pacer } from "./time.ts";
 // biome-ignore lint/suspicious/noConfusingVoidType: generators that only pause are declared to yield void
 type Yielded<Item> = Item | Promise<unknown> | void;
 
-/**
- * Call one from another with `yield*`, never with `for…of`: the outcome of a promise must reach the one that waits. In a
- * `finally` block, only the last statement may wait.
- */
+/** In a `finally` block, only the last statement may wait. */
 export type Steps<Result, Item = never> = Generator<Yielded<Item>, Result, undefined>;
 
 export type Stream<Item> = Steps<void, Item>;
@@ -20,8 +17,14 @@ type Pacing = Pick<Pacer, "isDue" | "pace">;
 type Resumable<Result, Item> = Pick<Steps<Result, Item>, "next" | "throw">;
 type Step<Result, Item> = IteratorResult<Yielded<Item>, Result>;
 
+/** The `await` of steps. */
 export function* waitFor<T>(value: T | Promise<T>): Steps<T> {
-  return value instanceof Promise ? ((yield value) as T) : value;
+  if (!(value instanceof Promise)) return value;
+  let result: T | undefined;
+  yield value.then((arrived: T) => {
+    result = arrived;
+  });
+  return result as T;
 }
 
 /** Runs the steps, and returns a promise only if they must wait. It may throw synchronously. */
@@ -47,14 +50,13 @@ async function advanceLater<Result, Item>(
 ): Promise<IteratorResult<Item, Result>> {
   let step = from;
   while (!isReady(step)) {
-    let outcome: unknown;
     try {
-      outcome = await (step.value ?? pacer?.pace());
+      await (step.value ?? pacer?.pace());
     } catch (error) {
       step = afterPauses(steps, steps.throw(error), pacer);
       continue;
     }
-    step = afterPauses(steps, steps.next(outcome as undefined), pacer);
+    step = afterPauses(steps, steps.next(), pacer);
   }
   return step;
 }
@@ -74,30 +76,29 @@ function isReady<Result, Item>(step: Step<Result, Item>): step is IteratorResult
 }
 
 type Method = "next" | "return" | "throw";
-type Next<Item> = IteratorResult<Item, void>;
 
 /**
  * Makes a stream an async generator, so that either kind can read the other. Through `poll`, the items that are ready pass
  * without a promise. As in an async generator, a call waits until the one before it has ended.
  */
-export class DrivenStream<Item> implements AsyncGenerator<Item, void> {
-  readonly #stream: Stream<Item>;
+export class DrivenStream<Item, Result = void> implements AsyncGenerator<Item, Result> {
+  readonly #stream: Steps<Result, Item>;
   readonly #pacer: Pacing | undefined;
   #isRunning = false;
   /** Resolves when the calls that wait have ended. */
   #waiting: Promise<void> | undefined;
 
-  constructor(stream: Stream<Item>, pacer?: Pacing) {
+  constructor(stream: Steps<Result, Item>, pacer?: Pacing) {
     this.#stream = stream;
     this.#pacer = pacer;
   }
 
   /** Like `next`, but returns a promise only if the stream must wait. It may throw synchronously. */
-  poll(): Next<Item> | Promise<Next<Item>> {
+  poll(): IteratorResult<Item, Result> | Promise<IteratorResult<Item, Result>> {
     return this.#resume("next", undefined);
   }
 
-  next(): Promise<Next<Item>> {
+  next(): Promise<IteratorResult<Item, Result>> {
     try {
       return Promise.resolve(this.poll());
     } catch (error) {
@@ -105,11 +106,11 @@ export class DrivenStream<Item> implements AsyncGenerator<Item, void> {
     }
   }
 
-  async return(): Promise<Next<Item>> {
+  async return(): Promise<IteratorResult<Item, Result>> {
     return await this.#resume("return", undefined);
   }
 
-  async throw(error: unknown): Promise<Next<Item>> {
+  async throw(error: unknown): Promise<IteratorResult<Item, Result>> {
     return await this.#resume("throw", error);
   }
 
@@ -121,25 +122,33 @@ export class DrivenStream<Item> implements AsyncGenerator<Item, void> {
     await this.return();
   }
 
-  #resume(method: Method, value: unknown): Next<Item> | Promise<Next<Item>> {
-    // A listener for an abort that the stream itself causes may close it.
-    if (this.#isRunning) return Promise.resolve().then(() => this.#resume(method, value));
-    const next = this.#waiting?.then(() => this.#run(method, value)) ?? this.#run(method, value);
-    if (next instanceof Promise) {
-      const end = (): void => {
-        if (this.#waiting === waiting) this.#waiting = undefined;
-      };
-      const waiting = next.then(end, end);
-      this.#waiting = waiting;
-    }
-    return next;
+  #resume(method: Method, error: unknown): IteratorResult<Item, Result> | Promise<IteratorResult<Item, Result>> {
+    if (this.#isRunning || this.#waiting !== undefined) return this.#resumeLater(method, error);
+    const next = this.#run(method, error);
+    return next instanceof Promise ? this.#beforeOthers(next) : next;
   }
 
-  #run(method: Method, value: unknown): Next<Item> | Promise<Next<Item>> {
+  #resumeLater(method: Method, error: unknown): Promise<IteratorResult<Item, Result>> {
+    // A listener for an abort that the stream itself causes may close it.
+    if (this.#waiting === undefined) return Promise.resolve().then(() => this.#resume(method, error));
+    return this.#beforeOthers(this.#waiting.then(() => this.#run(method, error)));
+  }
+
+  /** Makes later calls wait for this one. */
+  #beforeOthers<T>(call: Promise<T>): Promise<T> {
+    const end = (): void => {
+      if (this.#waiting === waiting) this.#waiting = undefined;
+    };
+    const waiting = call.then(end, end);
+    this.#waiting = waiting;
+    return call;
+  }
+
+  #run(method: Method, error: unknown): IteratorResult<Item, Result> | Promise<IteratorResult<Item, Result>> {
+    const stream = method === "return" ? closing(this.#stream) : this.#stream;
     this.#isRunning = true;
     try {
-      const stream = this.#stream;
-      return advance(method === "return" ? closing(stream) : stream, stream[method](value as undefined), this.#pacer);
+      return advance(stream, method === "throw" ? stream.throw(error) : stream.next(), this.#pacer);
     } finally {
       this.#isRunning = false;
     }
@@ -147,32 +156,41 @@ export class DrivenStream<Item> implements AsyncGenerator<Item, void> {
 }
 
 /** After `next`, a generator whose `finally` has waited would end, but the one that delegates to it would continue. */
-function closing<Item>(stream: Stream<Item>): Resumable<void, Item> {
-  return { next: () => stream.return(), throw: (error: unknown) => stream.throw(error) };
+function closing<Result, Item>(stream: Steps<Result, Item>): Resumable<Result, Item> {
+  return { next: () => stream.return(undefined as Result), throw: (error: unknown) => stream.throw(error) };
 }
 
-/** Returns the next item of any async iterator, without a promise if it is a `DrivenStream` that has one ready. */
-export function poll<Item>(items: AsyncIterator<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> {
+type Input<Item> = AsyncIterator<Item> | Iterator<Item>;
+
+/** Returns the next item of any iterator, without a promise if it is a `DrivenStream` that has one ready. */
+export function poll<Item>(items: Input<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> {
   return items instanceof DrivenStream ? items.poll() : items.next();
 }
 
+/** Ends `forEachItem`, like `break`. */
+export const STOP: unique symbol = Symbol("stop");
+
 /**
  * Runs the steps of `act` for each item of the input, and may pause in between. Like `for await`, it closes the input if it
- * ends early. `first` is an item that was already taken from the input.
+ * ends early. Without `act`, it yields the items. `first` is an item that was already taken from the input.
  */
 export function* forEachItem<In, Out = never>(
-  input: AsyncIterator<In>,
-  act: (item: In) => Stream<Out>,
+  input: Input<In>,
+  act: ((item: In) => Stream<Out> | Steps<typeof STOP | undefined, Out>) | undefined,
   first?: IteratorResult<In>,
 ): Stream<Out> {
-  for (let next = first ?? (yield* waitFor(poll(input))); next.done !== true; next = yield* waitFor(poll(input))) {
+  for (let polled = first ?? poll(input); ; polled = poll(input)) {
+    // Most items are ready, and a generator for each would cost as much as a promise.
+    const next = polled instanceof Promise ? yield* waitFor(polled) : polled;
+    if (next.done === true) return;
     let isComplete = false;
     try {
-      yield* act(next.value);
+      if (act === undefined) yield next.value as unknown as Out;
+      else if ((yield* act(next.value)) === STOP) return;
       yield;
       isComplete = true;
     } finally {
-      if (!isComplete) yield input.return?.();
+      if (!isComplete) yield* waitFor(input.return?.());
     }
   }
 }
@@ -184,7 +202,7 @@ export function flatMapped<In, Out>(input: AsyncIterator<In>, map: (item: In) =>
 
 /** Yields the items of an async iterator. */
 export function itemsOf<Item>(input: AsyncIterator<Item>, first?: IteratorResult<Item>): Stream<Item> {
-  return forEachItem(input, alone, first);
+  return forEachItem(input, undefined, first);
 }
 
 export function* withPauses<Item>(items: Iterable<Item>): Stream<Item> {
@@ -192,8 +210,4 @@ export function* withPauses<Item>(items: Iterable<Item>): Stream<Item> {
     yield item;
     yield;
   }
-}
-
-function* alone<Item>(item: Item): Stream<Item> {
-  yield item;
 }

@@ -118,7 +118,7 @@ export interface EngineReader {
   /** A range that includes all rows. Undefined if a file is damaged. */
   storedTimes?(): TimeRange | undefined;
   /** Divides a scan for worker threads. Undefined if it is too little work. Only the data decides where it is cut. */
-  split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined>;
+  split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> | undefined;
 }
 
 /** Reads one series for the leader, which writes the result to the log. Queries use `EngineReader.scan`. */

@@ -51,40 +51,4 @@ export async function paced<T>(work: Work<T>, pacer: Pacer): Promise<T> {
   }
 }
 
-/** What `Work` yields. */
-type Pause = ReturnType<() => void>;
-
-/** Work that may also have to wait. It then yields the promise. */
-export type Steps<T> = Generator<Promise<unknown> | Pause, T, void>;
-
-/** The `await` of steps. */
-export function* waitFor<T>(promise: Promise<T>): Steps<T> {
-  let result: T | undefined;
-  yield promise.then((value) => {
-    result = value;
-  });
-  return result as T;
-}
-
-/** Runs steps with pauses. It needs no promise if they neither wait nor take long. */
-export function runSteps<T>(steps: Steps<T>, pacer: Pacer): T | Promise<T> {
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return step.value;
-    if (step.value === undefined && !pacer.isDue) continue;
-    return resumeSteps(steps, step.value ?? pacer.pace(), pacer);
-  }
-}
-
-async function resumeSteps<T>(steps: Steps<T>, first: Promise<unknown>, pacer: Pacer): Promise<T> {
-  for (let wait: Promise<unknown> | undefined = first; ; ) {
-    const step: ReturnType<Steps<T>["next"]> =
-      wait === undefined
-        ? steps.next()
-        : await wait.then(
-            () => steps.next(),
-            (error: unknown) => steps.throw(error),
-          );
-    if (step.done === true) return step.value;
-    wait = step.value ?? (pacer.isDue ? pacer.pace() : undefined);
-  }
-}
+export { drive as runSteps, type Steps, waitFor } from "@ringtide/common";

@@ -64,7 +64,10 @@ export interface EraPlan {
 }
 
 /** The result is synchronous if the segment is short and cached. */
-export function readSegment(read: DeviceRead, segment: Segment): AsyncIterable<ScanOutput> | Iterable<ScanOutput> {
+export function readSegment(
+  read: DeviceRead,
+  segment: Segment,
+): AsyncGenerator<ScanOutput> | IterableIterator<ScanOutput> {
   const { statistics } = read.request;
   if (segment.isOneStep) return readShort(read, segment);
   return statistics === undefined ? scanRows(read, segment) : scanEachSeries(read, segment, statistics);
@@ -118,14 +121,14 @@ export function isShort(read: DeviceRead, era: EraSources): boolean {
   return fitsOneStep(read, era) && sources.every(isDecoded);
 }
 
-function readShort(read: DeviceRead, era: EraSources): AsyncIterable<ScanBatch> | Iterable<ScanBatch> {
+function readShort(read: DeviceRead, era: EraSources): AsyncGenerator<ScanBatch> | IterableIterator<ScanBatch> {
   const loading = era.sources.map((source) => loadColumns(read, source, columnsOfWanted(source, read.device.wanted)));
   const merge = (loaded: readonly ColumnBatch[]): ScanBatch[] =>
     resultBatches(read, mergeBatches(visibleRows(read.device, era, loaded)));
   async function* whenLoaded(): AsyncGenerator<ScanBatch> {
     yield* merge(await Promise.all(loading.map((one) => Promise.resolve(one))));
   }
-  return loading.some((one) => one instanceof Promise) ? whenLoaded() : merge(loading as ColumnBatch[]);
+  return loading.some((one) => one instanceof Promise) ? whenLoaded() : merge(loading as ColumnBatch[]).values();
 }
 
 /** Decodes these columns of a source, through the caches of its file. */

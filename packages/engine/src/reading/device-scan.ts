@@ -1,6 +1,15 @@
 /* Reads one device, however long, through the caches of indexes, summaries and columns. */
 
-import type { Pacer } from "@ringtide/common";
+import {
+  DrivenStream,
+  forEachItem,
+  itemsOf,
+  type Pacer,
+  STOP,
+  type Steps,
+  type Stream,
+  waitFor,
+} from "@ringtide/common";
 import { type ColumnStatistics, columnAt, computeStatistics, EMPTY_STATISTICS, joinStatistics } from "@ringtide/tsfile";
 import type { TimeRange } from "../api.ts";
 import { type CapturedDevice, NO_ID } from "../scanning/device-queue.ts";
@@ -27,21 +36,31 @@ import { OmittedTexts } from "./omitted-texts.ts";
 const PART_ROWS = 256;
 
 /** `files` were taken in the same step as the device. Each batch is one run, and stays valid. */
-export async function* scanOneDevice(
+export function scanOneDevice(
   device: CapturedDevice,
   files: readonly IndexedFile[],
   request: ScanRequest,
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<ScanOutput> {
+  return new DrivenStream(readDevice(device, files, request, limits, pacer), pacer);
+}
+
+function* readDevice(
+  device: CapturedDevice,
+  files: readonly IndexedFile[],
+  request: ScanRequest,
+  limits: ReadLimits,
+  pacer: Pacer,
+): Stream<ScanOutput> {
   const { inMemory, deletions } = device;
   const { signal, blocks, needsDevice, descending = false } = request;
   const range = { from: device.from, to: request.range.to };
-  if (pacer.isDue) await pacer.pace();
+  yield;
   signal.throwIfAborted();
   if (device.id === NO_ID || range.from > range.to || needsDevice?.(device.at) === false) return;
   const snapshot = { deviceId: device.id, files, inMemory, deletions };
-  const indexes = cachedIndexesOf(snapshot, range) ?? (await indexesOf(snapshot, range));
+  const indexes = cachedIndexesOf(snapshot, range) ?? (yield* waitFor(indexesOf(snapshot, range)));
   const whole: DeviceRead = { device, indexes, request, range, limits, pacer };
   const needsAllRows = device.series.at(-1)?.isOptional === true || request.statistics?.countsRows === true;
   for (const read of needsAllRows ? splitAtGaps(whole) : [whole]) {
@@ -49,29 +68,44 @@ export async function* scanOneDevice(
     const { statistics, needsBlock } = read.request;
     const usesSummaries = statistics === undefined ? needsBlock !== undefined : statistics.isOneWindow;
     const sources = (usesSummaries ? summariesIn : blocksIn)(indexes, read.range).concat(inMemory);
-    let rowsLeft = (statistics === undefined ? request.maxRows : undefined) ?? Number.POSITIVE_INFINITY;
+    const maxRows = (statistics === undefined ? request.maxRows : undefined) ?? Number.POSITIVE_INFINITY;
     const omitted = statistics && new OmittedTexts(read, statistics);
+    const sending: Sending = { read, omitted, rowsLeft: maxRows, isDone: false };
     for (const era of erasOf(sources, read.device.wanted, read.range, descending)) {
       if (needsDevice?.(device.at) === false) return;
       const planning = statistics === undefined ? planRows(read, era) : planStatistics(read, era, statistics);
-      const plan = planning instanceof Promise ? await planning : planning;
+      const plan = yield* waitFor(planning);
       const entries = omitted?.holdBack(plan.entries) ?? plan.entries;
       for (let at = 0; at < entries.length; at += BATCH_STATISTICS)
         yield { kind: "statistics", entries: entries.slice(at, at + BATCH_STATISTICS) };
-      for (const segment of plan.segments)
-        for await (const output of readSegment(read, segment)) {
-          if (output.kind === "rows") {
-            yield output;
-            rowsLeft -= output.rows;
-          } else {
-            const complete = omitted?.holdBack(output.entries) ?? output.entries;
-            if (complete.length > 0) yield { kind: "statistics", entries: complete };
-          }
-          if (rowsLeft <= 0 || needsDevice?.(device.at) === false) return;
-        }
+      for (const segment of plan.segments) {
+        yield* forEachItem(readSegment(read, segment), (output) => send(output, sending));
+        if (sending.isDone) return;
+      }
     }
-    if (omitted?.isEmpty === false) yield* omitted.complete();
+    if (omitted?.isEmpty === false) yield* itemsOf(omitted.complete());
   }
+}
+
+interface Sending {
+  readonly read: DeviceRead;
+  readonly omitted: OmittedTexts | undefined;
+  rowsLeft: number;
+  /** True once the caller needs nothing more of the device. */
+  isDone: boolean;
+}
+
+function* send(output: ScanOutput, sending: Sending): Steps<typeof STOP | undefined, ScanOutput> {
+  const { device, request } = sending.read;
+  if (output.kind === "rows") {
+    yield output;
+    sending.rowsLeft -= output.rows;
+  } else {
+    const complete = sending.omitted?.holdBack(output.entries) ?? output.entries;
+    if (complete.length > 0) yield { kind: "statistics", entries: complete };
+  }
+  sending.isDone = sending.rowsLeft <= 0 || request.needsDevice?.(device.at) === false;
+  return sending.isDone ? STOP : undefined;
 }
 
 /** A block counts once for rows, and once for each series for aggregates. */

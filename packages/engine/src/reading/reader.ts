@@ -45,7 +45,7 @@ export class Reader {
     return storedTimesOf(this.#options);
   }
 
-  split(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> {
+  split(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> | undefined {
     return new ScanSplitter(this.#options, request, costs).split();
   }
 

@@ -1,6 +1,6 @@
 /* Chooses between the two access methods of a scan: source after source, or device after device. */
 
-import type { Pacer } from "@ringtide/common";
+import { type Pacer, waitFor } from "@ringtide/common";
 import type { DataFile } from "../files/data-file.ts";
 import {
   type CapturedDevice,
@@ -11,7 +11,7 @@ import {
 } from "../scanning/device-queue.ts";
 import type { ScanTools } from "../scanning/file-layer.ts";
 import { isFleet, MergeMemory, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
-import { runSteps, type Steps, stepsOf, waitFor } from "../scanning/source-pass.ts";
+import { runSteps, type Steps, stepsOf } from "../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
 import type { DeviceSnapshot, ReadLimits } from "./eras.ts";

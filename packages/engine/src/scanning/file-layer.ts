@@ -1,4 +1,4 @@
-import type { Pacer } from "@ringtide/common";
+import { type Pacer, waitFor } from "@ringtide/common";
 import type { Pack } from "@ringtide/tsfile";
 import type { EntryPlace } from "../files/entry-places.ts";
 import type { ScanOutput, ScanRequest } from "../scans.ts";
@@ -7,7 +7,7 @@ import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
 import type { CapturedDevice } from "./device-queue.ts";
 import { PackViews, readPacks } from "./pack-reader.ts";
 import type { ScannedFile } from "./scanned-file.ts";
-import { isOutput, type Layer, type SourcePass, type Steps, stepsOf, waitFor } from "./source-pass.ts";
+import { isOutput, type Layer, type SourcePass, type Steps, stepsOf } from "./source-pass.ts";
 
 /** A device with a larger index in one file is read by itself there. */
 export const MAX_INDEX_BYTES = 128 * 1024;

@@ -1,6 +1,6 @@
 /* One pass over the sources of some devices. It decides which rows of a source are returned, and in which batches. */
 
-import type { Pacer } from "@ringtide/common";
+import { type Steps as AnySteps, DrivenStream, type Pacer, poll, waitFor } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -22,40 +22,32 @@ import { oneRun, RunCollector, RunList, reverseRuns, scanBatch } from "./run-col
 import type { ScannedFile } from "./scanned-file.ts";
 import type { Selection } from "./selection.ts";
 
-/**
- * A step is a result, a read to wait for, or just a chance to yield to the event loop. Nested asynchronous generators
- * would create several promises per batch at each level.
- */
-export type Steps<Result = void> = Generator<ScanOutput | Promise<unknown> | undefined, Result, undefined>;
+/** A step is a result, a read to wait for, or just a chance to yield to the event loop. */
+export type Steps<Result = void> = AnySteps<Result, ScanOutput>;
 
-export function isOutput(step: ScanOutput | Promise<unknown> | undefined): step is ScanOutput {
+export function isOutput(step: unknown): step is ScanOutput {
   return step !== undefined && !(step instanceof Promise);
 }
 
-export function* waitFor<T>(promise: Promise<T>): Generator<Promise<unknown>, T, undefined> {
-  let result: T | undefined;
-  yield promise.then((value) => {
-    result = value;
-  });
-  return result as T;
-}
-
 export function* stepsOf(batches: AsyncIterator<ScanOutput>): Steps {
-  for (let next = yield* waitFor(batches.next()); next.done !== true; next = yield* waitFor(batches.next()))
+  for (let next = yield* waitFor(poll(batches)); next.done !== true; next = yield* waitFor(poll(batches)))
     yield next.value;
 }
 
 /** Runs the steps, and yields their results. */
-export async function* runSteps<Result>(
+export function runSteps<Result>(
   steps: Steps<Result>,
   pacer: Pacer,
   signal: AbortSignal,
 ): AsyncGenerator<ScanOutput, Result> {
+  return new DrivenStream(untilAborted(steps, signal), pacer);
+}
+
+function* untilAborted<Result>(steps: Steps<Result>, signal: AbortSignal): Steps<Result> {
   for (let step = steps.next(); ; step = steps.next()) {
     if (step.done === true) return step.value;
-    if (step.value instanceof Promise) await step.value;
-    else if (step.value !== undefined) yield step.value;
-    if (pacer.isDue) await pacer.pace();
+    if (step.value !== undefined) yield step.value;
+    yield;
     signal.throwIfAborted();
   }
 }

@@ -26,10 +26,10 @@ export function readSets(
   const numbers = tagKeys.flatMap((key, item) => (key === undefined ? [item] : []));
   const named = replies.flatMap(({ series }) => series).sort((a, b) => comparePaths(a.path, b.path));
   if (run.options.integerSources !== undefined) requireIntegers(named, new Set(run.options.integerSources));
-  const layout = new SetLayout(items, named);
+  const layout = SetLayout.of(items, named);
   const typesOf = ({ columns }: SetLayout) => [...columns.map(({ type }) => type), ...tags.map(() => DataType.TEXT)];
   const groups = replies.map((reply) => {
-    const own = new SetLayout(items, reply.series);
+    const own = SetLayout.of(items, reply.series);
     const places = [
       ...layout.columns.map((column) => own.placeOf(column)),
       ...tags.map((_, at) => own.columns.length + at),

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { ByteCache, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import { partsOf, usedPartsOf } from "../functions/aggregates.ts";
@@ -28,6 +28,11 @@ interface ColumnInput {
   readonly aggregate: AggregateName | undefined;
 }
 
+const MAX_CACHED_PARTS = 256;
+const PART_BYTES = 1024;
+/** By all that a layout depends on. */
+const RECENT = new ByteCache<SetLayout>(1 << 20);
+
 /**
  * The columns of a group's messages. The replica and the coordinator both derive them from the series that the replica
  * names. Throws SQL_SEMANTIC for types that cannot share a column, or that an aggregate does not support.
@@ -39,7 +44,21 @@ export class SetLayout {
   readonly #itemsOfPattern: ReadonlyMap<number, readonly SetItem[]>;
   readonly #places = new Map<string, number>();
 
-  constructor(items: readonly SetItem[], series: readonly ResolvedSeries[]) {
+  /** A query needs its layout three times, and the next one usually has the same. */
+  static of(items: readonly SetItem[], series: readonly ResolvedSeries[]): SetLayout {
+    if (items.length + series.length > MAX_CACHED_PARTS) return new SetLayout(items, series);
+    let key = "";
+    for (const { item, name, pattern } of items) key += `${item} ${name} ${pattern},`;
+    for (const { measurement, type, patterns } of series)
+      key += `${type} ${patterns.join()} ${measurement.length} ${measurement}`;
+    const known = RECENT.get(key);
+    if (known !== undefined) return known;
+    const layout = new SetLayout(items, series);
+    RECENT.put(key, layout, PART_BYTES * (items.length + layout.columns.length));
+    return layout;
+  }
+
+  private constructor(items: readonly SetItem[], series: readonly ResolvedSeries[]) {
     this.#itemsOfPattern = Map.groupBy(items, ({ pattern }) => pattern);
     const found = new Map<string, SetMeasurement & { readonly first: ResolvedSeries }>();
     for (const one of series)

@@ -14,7 +14,7 @@ import {
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { decodeRanges } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
-import { Findings } from "../findings.ts";
+import { type Finding, Findings } from "../findings.ts";
 import type { Fragment } from "../model.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts, encodeFindings } from "../wire/message.ts";
@@ -100,16 +100,17 @@ function* fragmentMessages(
     messages.return(undefined).catch(() => undefined); // the next read reports the error
   };
   const rest = { sinceMs: 0, giveUp };
-  function* send(message: ReadMessage): Stream<ReadMessage> {
+  const beginRest = (): void => {
     throwIfAborted(signal);
     rest.sinceMs = clock.monotonicMs();
     memory.resting.add(rest);
-    yield message;
+  };
+  const endRest = (): void => {
     memory.resting.delete(rest);
     if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
-  }
+  };
   try {
-    yield* forEachItem(messages, send);
+    yield* forEachItem(messages, (message) => between(beginRest, message, endRest));
   } catch (error) {
     throwIfAborted(signal);
     throw asRingtideError(error);
@@ -122,6 +123,12 @@ function* fragmentMessages(
     release();
     budget.release(budget.usedBytes);
   }
+}
+
+function* between(before: () => void, message: ReadMessage, after: () => void): Stream<ReadMessage> {
+  before();
+  yield message;
+  after();
 }
 
 /**
@@ -140,7 +147,7 @@ function fragmentReader(
     last: (request, visitor) => reader.last({ ...request, floors }, visitor),
     storedTimes: () => reader.storedTimes?.(),
     fileStarts: (range) => reader.fileStarts?.(range) ?? [],
-    split: (request, costs) => reader.split?.({ ...request, floors, blocks }, costs) ?? Promise.resolve(undefined),
+    split: (request, costs) => reader.split?.({ ...request, floors, blocks }, costs),
   };
 }
 
@@ -161,13 +168,18 @@ function* withCounts(messages: AsyncGenerator<ReadMessage>, blocks: BlockCounts)
 /** Sends findings before the rows that they concern, because the coordinator may stop after any message. */
 function* withFindings(messages: AsyncGenerator<ReadMessage>, { all }: Findings): Stream<ReadMessage> {
   let sent = 0;
-  const unsent = (): readonly ReadMessage[] => {
+  const unsent = (): readonly Finding[] => {
     const from = sent;
     sent = all.length;
-    return from === sent ? [] : Array.from(encodeFindings(all.slice(from)));
+    return all.slice(from);
   };
-  yield* flatMapped(messages, (message) => [...unsent(), message]);
-  yield* unsent();
+  yield* forEachItem(messages, (message) => afterFindings(unsent(), message));
+  if (all.length > sent) yield* encodeFindings(unsent());
+}
+
+function* afterFindings(findings: readonly Finding[], message: ReadMessage): Stream<ReadMessage> {
+  if (findings.length > 0) yield* encodeFindings(findings);
+  yield message;
 }
 
 function messagesOf(context: ReplicaContext): AsyncGenerator<ReadMessage> {

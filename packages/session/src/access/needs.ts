@@ -49,10 +49,18 @@ export function lists(paths: readonly string[]): readonly Need[] {
   return paths.map((path) => ({ privilege: "READ_TIMESERIES", path, isList: true }));
 }
 
-const reads = (statement: SelectStatement) =>
-  readPaths(statement).flatMap((path) =>
-    new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
-  );
+/** The needs of a query are checked before it runs, and then watched. */
+const NEEDS_OF_TREE = new WeakMap<SelectStatement, readonly Need[]>();
+
+function reads(statement: SelectStatement): readonly Need[] {
+  const needs =
+    NEEDS_OF_TREE.get(statement) ??
+    readPaths(statement).flatMap((path) =>
+      new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
+    );
+  NEEDS_OF_TREE.set(statement, needs);
+  return needs;
+}
 
 export function needsToQuery(statement: QueryStatement): readonly Need[] {
   if (statement.kind === "select") return reads(statement);

@@ -69,12 +69,15 @@ export class ScanSplitter {
     this.#pacer = new Pacer(replica.clock, STRETCH_MS);
   }
 
-  async split(): Promise<AsyncIterable<ScanPart> | undefined> {
+  split(): Promise<AsyncIterable<ScanPart> | undefined> | undefined {
     const { devices, range } = this.#request;
+    return devices.length === 0 || range.from > range.to || this.#isKnownToBeSmall() ? undefined : this.#parts();
+  }
+
+  async #parts(): Promise<AsyncIterable<ScanPart> | undefined> {
+    const { devices } = this.#request;
     const { taskValues, minValues, resultValues, alignsDevices } = this.#costs;
-    if (devices.length === 0 || range.from > range.to) return undefined;
     if (alignsDevices || devices.length === 1) {
-      if (this.#isKnownToBeSmall()) return undefined;
       const unit = Array.from(devices.keys());
       return (await this.#valuesForThreads(unit)) < minValues ? undefined : this.#slicedParts([unit], []);
     }
@@ -84,7 +87,7 @@ export class ScanSplitter {
         const tasks = Math.ceil(((values + resultValues) * devices.length) / taskValues);
         return this.#fleetParts(Math.ceil(devices.length / tasks));
       }
-      if (this.#isKnownToBeSmall() || (await this.#sampledValues()) * devices.length < minValues) return undefined;
+      if ((await this.#sampledValues()) * devices.length < minValues) return undefined;
     }
     const { long, short } = await this.#classify(devices.keys());
     return long.length === 0 ? undefined : this.#slicedParts(long, short);

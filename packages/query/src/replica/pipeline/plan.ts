@@ -1,6 +1,6 @@
 /* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
 
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, type Steps, waitFor } from "@ringtide/common";
 import { commonType, DataType, rowNumbers } from "@ringtide/tsfile";
 import { needsAllPoints } from "../../functions/aggregates.ts";
 import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
@@ -44,8 +44,8 @@ export interface Selection {
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
-export function select(context: ReplicaContext, operation: SelectOperation): Promise<Selection> {
-  return operation.kind === "sets" ? selectSets(context, operation) : selectSeries(context, operation);
+export function select(context: ReplicaContext, operation: SelectOperation): Steps<Selection> {
+  return operation.kind === "sets" ? selectSets(context, operation) : waitFor(selectSeries(context, operation));
 }
 
 async function selectSeries(context: ReplicaContext, operation: RawOperation | AggregateOperation): Promise<Selection> {
@@ -348,15 +348,15 @@ function levelsPlan(
 }
 
 /** ALIGN BY TAGS: all devices have the same columns, and only windows with points have a row. */
-async function selectSets(context: ReplicaContext, operation: SetsOperation): Promise<Selection> {
-  const { fragment, pacer } = context;
+function* selectSets(context: ReplicaContext, operation: SetsOperation): Steps<Selection> {
+  const { fragment } = context;
   const { items, windows, maxRows = UNLIMITED } = operation;
   const together = items.find(({ name }) => name !== undefined && needsAllPoints(name));
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `replicas cannot merge ${together.name} by tag set`);
-  const members = await findMembers(context, operation);
+  const members = yield* waitFor(findMembers(context, operation));
   const named = fragment.resumed?.series ?? namedSeries(members, operation);
-  const columns = new SetLayout(items, named);
+  const columns = SetLayout.of(items, named);
   const layout = columns.columns.map(({ type }) => type);
   const partialsOf = items[0]?.name && aggregatesOf(items as readonly AggregateItem[], true);
   const sendsZeros = operation.isForTagGroups === true && items.some(({ name }) => name === "count");
@@ -387,7 +387,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
   });
   // The coordinator can skip series of unsuitable types only before the first message.
   for (const kind of members.distinctKinds) {
-    if (pacer.isDue) await pacer.pace();
+    yield;
     shapeOf(kind);
   }
 

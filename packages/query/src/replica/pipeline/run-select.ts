@@ -7,8 +7,8 @@ import {
   DrivenStream,
   drive,
   forEachItem,
-  itemsOf,
   type ReadMessage,
+  STOP,
   type Steps,
   type Stream,
   waitFor,
@@ -45,7 +45,7 @@ export function runSelect(context: ReplicaContext, operation: SelectOperation): 
 }
 
 function* selectMessages(context: ReplicaContext, operation: SelectOperation): Stream<ReadMessage> {
-  const selection = yield* waitFor(select(context, operation));
+  const selection = yield* select(context, operation);
   checkSeriesCount(selection.named.length, context.fragment.maxSeries);
   yield* encodeSeries(selection.named, selection.seriesCount);
 
@@ -60,7 +60,7 @@ function* selectMessages(context: ReplicaContext, operation: SelectOperation): S
       // A scan pauses only after it has worked for a while itself, so many short scans never would.
       yield;
       yield* reader.compileShapes(pass);
-      if (reader.canStream(pass)) yield* itemsOf(reader.stream(pass));
+      if (reader.canStream(pass)) yield* reader.stream(pass);
       else for (const batch of yield* reader.buffer(pass)) yield* reader.encode(pass, batch);
     }
     if (reader.isDone) return;
@@ -152,16 +152,18 @@ class PassReader {
     return end - first === 1 && this.#plan.aggregation === undefined && !this.#plan.needsOnlyLast;
   }
 
-  async *stream(pass: Pass): AsyncGenerator<ReadMessage> {
+  stream(pass: Pass): Stream<ReadMessage> {
     const scan = this.#rowScanOf(pass);
     const shape = scan.shapes[0] as PlannedShape;
-    for await (const all of scanRows(this.#context, scan)) {
-      const batch = withLayout(sliceBatch(all, 0, Math.min(all.rows, this.#remainingPartitionRows)), shape);
-      this.#readRows += batch.rows;
-      const parts = new Map([[shape.layout, batch]]);
-      for (const message of this.encode(pass, { devices: [pass.first], rows: [batch.rows], parts })) yield message;
-      if (this.#remainingPartitionRows === 0) return;
-    }
+    return forEachItem(scanRows(this.#context, scan), (all) => this.#send(pass, shape, all));
+  }
+
+  *#send(pass: Pass, shape: PlannedShape, all: FilteredBatch): Steps<typeof STOP | undefined, ReadMessage> {
+    const batch = withLayout(sliceBatch(all, 0, Math.min(all.rows, this.#remainingPartitionRows)), shape);
+    this.#readRows += batch.rows;
+    const parts = new Map([[shape.layout, batch]]);
+    for (const message of this.encode(pass, { devices: [pass.first], rows: [batch.rows], parts })) yield message;
+    return this.#remainingPartitionRows === 0 ? STOP : undefined;
   }
 
   buffer(pass: Pass): Steps<Iterable<ResultBatch>> {
@@ -260,10 +262,7 @@ class PassReader {
     if (isEmptyRange(all.range) || all.paths.length === 0) return;
     const rest = needsOnlyFirstTime(all, buffer) ? yield* waitFor(this.#aggregateFirstPoint(buffer, all)) : all;
     if (isEmptyRange(rest.range)) return;
-    if (
-      !this.#plan.needsOnlyLast &&
-      (yield* waitFor(aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
-    )
+    if (!this.#plan.needsOnlyLast && (yield* aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
       this.#readRows = Number.POSITIVE_INFINITY;
     else yield* aggregateHere(rest);
   }

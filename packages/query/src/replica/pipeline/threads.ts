@@ -1,6 +1,6 @@
 /* Runs the parts of a large aggregate on worker threads, and merges their cells. */
 
-import { encodedMessage, RingtideError } from "@ringtide/common";
+import { encodedMessage, RingtideError, type Steps, waitFor } from "@ringtide/common";
 import type { ScanPart, ScanTask } from "@ringtide/engine";
 import { throwIfAborted } from "../../budget.ts";
 import type { FragmentThreads, ReplicaContext } from "../resolve.ts";
@@ -32,12 +32,8 @@ export interface CellTarget {
 }
 
 /** Returns false, without reading anything, if the scan is too small or its functions cannot run on threads. */
-export async function aggregateOnThreads(
-  context: ReplicaContext,
-  scan: AggregatedScan,
-  target: CellTarget,
-): Promise<boolean> {
-  const { threads, reader, pacer } = context;
+export function* aggregateOnThreads(context: ReplicaContext, scan: AggregatedScan, target: CellTarget): Steps<boolean> {
+  const { threads, reader } = context;
   const { buffer } = target;
   const { aligned, filter, held, selected } = scan.shapes[0] as AggregatedShape;
   if (threads === undefined) return false;
@@ -45,7 +41,7 @@ export async function aggregateOnThreads(
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
   for (const shape of distinctShapes(scan.shapes)) {
     if (!buffer.aggregationOf(shape).accumulators.isMergeable) return false;
-    if (pacer.isDue) await pacer.pace();
+    yield;
   }
 
   const { taskValues } = threads;
@@ -60,15 +56,16 @@ export async function aggregateOnThreads(
     statistics: held === undefined ? hints.statistics : undefined,
     needsDevice,
   });
-  const parts = await reader.split?.(request, {
+  const splitting = reader.split?.(request, {
     taskValues,
     minValues: threads.testTaskValues ?? MIN_TASKS * taskValues,
     resultValues: DEVICE_VALUES + partitionValues * (sharesCells ? scan.partitions / scan.paths.length : 1),
     alignsDevices: aligned !== undefined,
     isForced: threads.testTaskValues !== undefined,
   });
+  const parts = yield* waitFor(splitting);
   if (parts === undefined) return false;
-  await runParts(context, threads, scan, target, parts);
+  yield runParts(context, threads, scan, target, parts);
   return true;
 }
 
