@@ -240,6 +240,8 @@ export class RowKinds {
   /** By the kind in the table and the code of the place. Null for a class of which nothing is selected. */
   readonly #classes = new Map<number, Map<number, DeviceKind | null>>();
   #classCount = 0;
+  /** How many of the current rows are selected. */
+  #count = 0;
   #places: RowColumn | undefined;
 
   /** It fails with QUERY_TOO_LARGE as soon as it finds more than `maxKinds`. */
@@ -254,7 +256,8 @@ export class RowKinds {
   *of(chosen: ChosenRows): Steps<SelectedRows> {
     const context = this.#context;
     const { table, rows } = chosen;
-    const kinds: DeviceKind[] = [];
+    const kinds = new Array<DeviceKind>(rows.length);
+    this.#count = 0;
     if (rows.length > 1) {
       const maxBytes = Math.max(table.sizeBytes, context.budget.maxBytes / MEMORY_PARTS);
       const places = yield* encodedColumn(context, table, rows, this.kinds.placesOf(this.#paths), maxBytes);
@@ -262,6 +265,7 @@ export class RowKinds {
       this.#places = places;
     } else this.#places = undefined;
     for (let at = this.#addSome(chosen, 0, kinds); at < rows.length; at = this.#addSome(chosen, at, kinds)) yield;
+    kinds.length = this.#count;
     return { table, rows: rows.subarray(0, kinds.length), kinds };
   }
 
@@ -278,6 +282,7 @@ export class RowKinds {
     let lastTableKind = OWN_KIND;
     let lastPlace = NO_CODE;
     let shared: DeviceKind | null | undefined;
+    let count = this.#count;
     let at = from;
     for (let work = 0; at < rows.length && work < DEVICES_PER_STEP * KNOWN_ROWS_PER_DEVICE; at++, work++) {
       const row = rows[at] as number;
@@ -292,8 +297,11 @@ export class RowKinds {
         kind = this.#lookUp(chosen, row, tableKind, place);
         work += KNOWN_ROWS_PER_DEVICE * (1 + (kind?.selected ?? 0));
       }
-      if (kind !== null) rows[kinds.push(kind) - 1] = row;
+      if (kind === null) continue;
+      kinds[count] = kind;
+      rows[count++] = row;
     }
+    this.#count = count;
     return at;
   }
 

@@ -181,11 +181,15 @@ function sortedWithDot(paths: Iterable<string>): string[] {
   return Array.from(paths).sort(compareWithDot);
 }
 
+/** True if one path begins with the other, and continues with a character before the dot. Their series then swap places. */
+export function ordersDiffer(a: string, b: string): boolean {
+  if (a.length < b.length) return b.charCodeAt(a.length) < DOT && b.startsWith(a);
+  return b.length < a.length && a.charCodeAt(b.length) < DOT && a.startsWith(b);
+}
+
 /** The order of the series below two devices. */
 export function compareWithDot(a: string, b: string): number {
-  // The dot matters only if one path begins with the other, and continues with a character before the dot.
-  const next = a.length < b.length ? b.charCodeAt(a.length) : a.length > b.length ? a.charCodeAt(b.length) : DOT;
-  return next < DOT ? comparePaths(`${a}.`, `${b}.`) : comparePaths(a, b);
+  return ordersDiffer(a, b) ? comparePaths(b, a) : comparePaths(a, b);
 }
 
 /** ALIGN BY DEVICE needs devices in path order. Other queries need the order of their series. */

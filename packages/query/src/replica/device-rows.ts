@@ -5,7 +5,7 @@ import type { DeviceEntry, SchemaView, Series } from "@ringtide/engine";
 import { type DeviceTags, rowNumbers } from "@ringtide/tsfile";
 import { comparePaths } from "../series.ts";
 import { type Steps, sortOrder } from "../work.ts";
-import { compareWithDot, type DevicePaths } from "./device-paths.ts";
+import { compareWithDot, type DevicePaths, ordersDiffer } from "./device-paths.ts";
 import { GrowingOrder, withRoom } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { viewOf } from "./schema-cache.ts";
@@ -55,6 +55,7 @@ export class DeviceRows implements DeviceTags {
   #seriesOrder: GrowingOrder | undefined;
   #pathOrder: GrowingOrder | undefined;
   #inSeriesOrder = 0;
+  #hasTwoOrders = false;
 
   constructor(key?: string) {
     this.key = key;
@@ -64,7 +65,7 @@ export class DeviceRows implements DeviceTags {
     return this.paths.length;
   }
 
-  /** Includes both orders, which are made when a query needs them. */
+  /** Includes the order, which is made when a query needs it. */
   get sizeBytes(): number {
     const lists = ELEMENT_BYTES * (this.count + this.#tags.length + 4 * this.#firstRows.size);
     const orders = Math.max(4 * this.count, (this.#seriesOrder?.sizeBytes ?? 0) + (this.#pathOrder?.sizeBytes ?? 0));
@@ -171,6 +172,8 @@ export class DeviceRows implements DeviceTags {
     for (let count = 0; count < DEVICES_PER_STEP; count++) {
       const { done, value } = devices.next();
       if (done === true) return false;
+      const before = this.paths[this.count - 1];
+      this.#hasTwoOrders ||= before !== undefined && ordersDiffer(before, value);
       this.add(value, schema);
     }
     return true;
@@ -183,7 +186,7 @@ export class DeviceRows implements DeviceTags {
     let steps = 0;
     for (const path of devices) {
       if (schema.version !== grownVersion || (schema.device(path)?.id ?? 0) <= maxId) {
-        order ??= yield* this.order(false);
+        order ??= yield* this.#orderOfSeries();
         this.#endRowsOf(path, order);
       }
       this.add(path, schema);
@@ -197,29 +200,52 @@ export class DeviceRows implements DeviceTags {
     for (let at = first; at < order.length && pathAt(at) === path; at++) this.#end(order[at] as number);
   }
 
-  /** All rows, also the ended ones, in the order of their paths or of their series. */
-  order(byPath: boolean): Steps<Uint32Array> {
-    const { paths } = this;
-    if (byPath) {
-      this.#pathOrder ??= new GrowingOrder((a, b) => comparePaths(paths[a] as string, paths[b] as string));
-      return this.#pathOrder.of(paths.length);
-    }
-    this.#seriesOrder ??= new GrowingOrder(
-      (a, b) => compareWithDot(paths[a] as string, paths[b] as string),
-      this.#inSeriesOrder,
-    );
-    return this.#seriesOrder.of(paths.length);
+  /** All rows, also the ended ones, in the order of their series. */
+  #orderOfSeries(): Steps<Uint32Array> {
+    this.#seriesOrder ??= new GrowingOrder((a, b) => this.#compareSeries(a, b), this.#inSeriesOrder);
+    return this.#seriesOrder.of(this.count);
   }
 
-  /** Returns the positions of distinct rows, in the order of their paths or of their series. */
-  *sort(rows: Uint32Array, byPath: boolean): Steps<Uint32Array> {
-    if (rows.length > FEW_DEVICES && rows.length >= this.count * SMALL_SHARE)
-      return positionsIn(yield* this.order(byPath), rows);
+  /** Sorting compares each row with its neighbors, and only neighbors can reveal that the two orders differ. */
+  #compareSeries(a: number, b: number): number {
+    const one = this.paths[a] as string;
+    const other = this.paths[b] as string;
+    this.#hasTwoOrders ||= ordersDiffer(one, other);
+    return compareWithDot(one, other);
+  }
+
+  /** True if these rows are so many that one pass over all rows is cheaper than comparing their paths. */
+  #areMany({ length }: Uint32Array): boolean {
+    return length > FEW_DEVICES && length >= this.count * SMALL_SHARE;
+  }
+
+  /** Sorts distinct rows in place, in the order of their paths or of their series. */
+  *sort(rows: Uint32Array, byPath: boolean): Steps<void> {
     const { paths } = this;
     const compare = byPath ? comparePaths : compareWithDot;
-    const pathAt = (at: number): string => paths[rows[at] as number] as string;
+    const compareRows = (a: number, b: number): number => compare(paths[a] as string, paths[b] as string);
+    if (!this.#areMany(rows)) {
+      if (rows.length > 1) yield* sortOrder(rows, compareRows);
+      return;
+    }
+    let order = yield* this.#orderOfSeries();
+    if (byPath && this.#hasTwoOrders) {
+      this.#pathOrder ??= new GrowingOrder(compareRows);
+      order = yield* this.#pathOrder.of(paths.length);
+    }
+    takeOrder(rows, order);
+  }
+
+  /** For rows in the order of their series, returns their positions in path order. Undefined if that is the same. */
+  *inPathOrder(rows: Uint32Array): Steps<Uint32Array | undefined> {
+    if (rows.length <= 1) return undefined;
+    if (this.#areMany(rows)) {
+      yield* this.#orderOfSeries();
+      if (!this.#hasTwoOrders) return undefined;
+    }
+    const pathAt = (at: number): string => this.paths[rows[at] as number] as string;
     const positions = rowNumbers(0, rows.length);
-    if (rows.length > 1) yield* sortOrder(positions, (a, b) => compare(pathAt(a), pathAt(b)));
+    yield* sortOrder(positions, (a, b) => comparePaths(pathAt(a), pathAt(b)));
     return positions;
   }
 }
@@ -228,15 +254,16 @@ function kindOf({ kind, aliasCount }: DeviceEntry): number {
   return kind === OWN_KIND ? OWN_KIND : 2 * kind + (aliasCount > 0 ? HAS_ALIASES : 0);
 }
 
-function positionsIn(order: Uint32Array, rows: Uint32Array): Uint32Array {
-  const placeOfRow = new Uint32Array(order.length);
-  for (let at = 0; at < rows.length; at++) placeOfRow[rows[at] as number] = at + 1;
-  const positions = new Uint32Array(rows.length);
-  for (let at = 0, count = 0; at < order.length; at++) {
-    const place = placeOfRow[order[at] as number] as number;
-    if (place !== 0) positions[count++] = place - 1;
+/** Gives the rows the order that they have among all rows. */
+function takeOrder(rows: Uint32Array, order: Uint32Array): void {
+  if (rows.length === order.length) {
+    rows.set(order);
+    return;
   }
-  return positions;
+  const isListed = new Uint8Array(order.length);
+  for (let at = 0; at < rows.length; at++) isListed[rows[at] as number] = 1;
+  for (let at = 0, count = 0; at < order.length; at++)
+    if (isListed[order[at] as number] === 1) rows[count++] = order[at] as number;
 }
 
 /** A table as it was at one moment. Other queries may change it during a pause. */

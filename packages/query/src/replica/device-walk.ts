@@ -4,7 +4,6 @@ import { isInPart } from "../resumed.ts";
 import { runSteps, type Steps, waitFor } from "../work.ts";
 import { type DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import { DEVICES_PER_STEP, DeviceRows, FEW_DEVICES, RowsView, sharedRows } from "./device-rows.ts";
-import { rowsAt } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type ChosenDevices, TagChoice } from "./tag-choice.ts";
 import { passingRows } from "./tag-index.ts";
@@ -95,7 +94,8 @@ export class DeviceWalk {
     this.#rows = table.hasMixedTags ? firstRowsOf(table, passing) : passing;
     if (view !== this.#shared) return;
     this.#isLastTable = true;
-    let rows = rowsAt(this.#rows, yield* table.sort(this.#rows, fragment.byDevice));
+    let rows = this.#rows;
+    yield* table.sort(rows, fragment.byDevice);
     if (this.#after !== undefined || fragment.resumed?.part !== undefined) rows = yield* this.#dueRows(table, rows);
     if (rows.length <= FEW_DEVICES && table.count > FEW_DEVICES) {
       // The work on a few devices must not depend on the size of the columns that they would share with a fleet.

@@ -127,10 +127,13 @@ function* listDevices(context: ReplicaContext, paths: DevicePaths, shared: RowsV
   }
   table ??= new DeviceRows();
   const rows = rowLists.length === 1 ? (rowLists[0] as Uint32Array) : joined(rowLists);
-  return membersAt({ table, rows, kinds }, yield* table.sort(rows, true));
+  const positions = context.fragment.byDevice ? undefined : yield* table.inPathOrder(rows);
+  return membersAt({ table, rows, kinds }, positions);
 }
 
-function membersAt({ table, rows, kinds, names }: MemberRows, positions: Uint32Array): MemberRows {
+function membersAt(members: MemberRows, positions: Uint32Array | undefined): MemberRows {
+  if (positions === undefined) return members;
+  const { table, rows, kinds, names } = members;
   return {
     table,
     rows: rowsAt(rows, positions),
@@ -229,18 +232,15 @@ function* orderMembers(
   const part = fragment.resumed?.part;
   for (let code = 0; part !== undefined && code < counts.length; code++)
     if (!isInPart(part, column.values[code] as string, reversesSets)) counts[code] = 0;
-  const { sets, setOfCode, starts, characters } = numberSets(
-    column,
-    reversesSets ? sorted.toReversed() : sorted,
-    counts,
-  );
+  const { sets, starts } = numberSets(column, reversesSets ? sorted.toReversed() : sorted, counts);
   yield;
-  const { positions, setOf } = sortBySet(rowsAt(column.codes, all.rows), setOfCode, starts, fragment.descending);
+  const { positions, setOf } = sortBySet(all.rows, column.codes, counts, starts, fragment.descending);
   const { rows, kinds, names } = membersAt(all, positions);
   yield;
   const { paths, ids } = listOf({ table, rows, kinds });
   const distinctKinds = distinctKindsOf(part === undefined ? all.kinds : kinds);
-  const sizeBytes = rows.length * MEMBER_BYTES + sets.length * SET_BYTES + characters + kindsBytes(distinctKinds);
+  const sizeBytes =
+    rows.length * MEMBER_BYTES + sets.length * (SET_BYTES + column.averageLength) + kindsBytes(distinctKinds);
   const seriesCount = selectedIn(kinds);
   return {
     ordered: {
@@ -277,49 +277,44 @@ function countCodes({ codes, values }: RowColumn, rows: Uint32Array): Uint32Arra
   return counts;
 }
 
-/** A code without members has no set. */
-const NO_SET = -1;
-
-function numberSets(
-  { values }: RowColumn,
-  order: Uint32Array,
-  counts: Uint32Array,
-): Pick<Members, "sets" | "starts"> & { readonly setOfCode: Int32Array; readonly characters: number } {
-  const sets: TagSet[] = [];
-  const setOfCode = new Int32Array(counts.length).fill(NO_SET);
-  const starts = new Uint32Array(order.length + 1);
-  let characters = 0;
-  for (let at = 0; at < order.length; at++) {
+/** Numbers the codes that have members, in this order. It replaces each count by the number of the set plus 1. */
+function numberSets({ values }: RowColumn, order: Uint32Array, counts: Uint32Array): Pick<Members, "sets" | "starts"> {
+  let setCount = 0;
+  for (let code = 0; code < counts.length; code++) if (counts[code] !== 0) setCount++;
+  const sets = new Array<TagSet>(setCount);
+  const starts = new Uint32Array(setCount + 1);
+  for (let at = 0, set = 0; at < order.length; at++) {
     const code = order[at] as number;
     if (counts[code] === 0) continue;
-    const value = values[code] as TagSet;
-    const set = sets.push(value) - 1;
-    setOfCode[code] = set;
+    sets[set] = values[code] as TagSet;
     starts[set + 1] = (starts[set] as number) + (counts[code] as number);
-    characters += value.length;
+    counts[code] = ++set;
   }
-  return { sets, setOfCode, starts: starts.slice(0, sets.length + 1), characters };
+  return { sets, starts };
 }
 
-/** The members of a set keep their order, or get the reverse. */
+/** The members of a set keep their order, or get the reverse. `positions` is undefined if all keep their places. */
 function sortBySet(
+  rows: Uint32Array,
   codes: Uint32Array,
-  setOfCode: Int32Array,
+  setOfCode: Uint32Array,
   starts: Uint32Array,
   isReversed: boolean,
-): { readonly positions: Uint32Array; readonly setOf: Uint32Array } {
+): { readonly positions: Uint32Array | undefined; readonly setOf: Uint32Array } {
   const next = starts.slice();
   const positions = new Uint32Array(starts.at(-1) as number);
   const setOf = new Uint32Array(positions.length);
-  for (let step = 0; step < codes.length; step++) {
-    const at = isReversed ? codes.length - 1 - step : step;
-    const set = setOfCode[codes[at] as number] as number;
-    if (set === NO_SET) continue;
+  let hasMoved = positions.length < rows.length;
+  for (let step = 0; step < rows.length; step++) {
+    const at = isReversed ? rows.length - 1 - step : step;
+    const set = (setOfCode[codes[rows[at] as number] as number] as number) - 1;
+    if (set < 0) continue;
     const member = (next[set] as number)++;
     positions[member] = at;
     setOf[member] = set;
+    if (member !== at) hasMoved = true;
   }
-  return { positions, setOf };
+  return { positions: hasMoved ? positions : undefined, setOf };
 }
 
 function distinctKindsOf(kinds: readonly DeviceKind[]): readonly DeviceKind[] {

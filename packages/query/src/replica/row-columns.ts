@@ -57,6 +57,10 @@ export class RowColumn {
     return COLUMN_BYTES + this.codes.byteLength + lists + VALUE_BYTES * this.values.length + this.#characters;
   }
 
+  get averageLength(): number {
+    return Math.ceil(this.#characters / this.values.length);
+  }
+
   codeOf(value: string): number | undefined {
     return this.#codeOf.get(value);
   }
