@@ -13,6 +13,7 @@ const SEPARATOR = "\0";
 const ESCAPE = "\u0001";
 
 export function tagSetOf(values: readonly string[]): TagSet {
+  if (values.length === 1) return escaped(values[0] as string);
   return values.map(escaped).join(SEPARATOR);
 }
 

@@ -45,6 +45,7 @@ class Fleet {
       ...(rack === undefined ? [] : [tagNode("rack", rack)]),
     ];
     this.#add({ device: nodes.join("."), measurement: "v", host, rack });
+    if (host % 5 === 0) this.#add({ device: nodes.join("."), measurement: "w", host, rack });
   }
 
   #add(named: Omit<ModelSeries, "type" | "value">, type: DataType = DataType.INT32): void {
@@ -134,9 +135,11 @@ beforeEach(async () => {
 });
 afterEach(() => engines.close());
 
+/** Sorts the columns after the first by name, because the first device decides their order. */
 async function valuesOf(cluster: TestCluster, sql: string): Promise<unknown[][]> {
-  const { rows } = await cluster.rows(sql);
-  return rows.map(({ values: [key, ...others] }) => [key ?? "", ...others]);
+  const { names, rows } = await cluster.rows(sql);
+  const others = names.slice(1).sort();
+  return rows.map(({ values }) => [values[0] ?? "", ...others.map((name) => values[names.indexOf(name)])]);
 }
 
 it(`dropped, widened, retagged and hidden devices are selected as they are now, seed ${SEED}`, async () => {
@@ -223,8 +226,27 @@ it("a device that is dropped during a selection does not stand for the others of
     await new Promise(setImmediate);
     for (const engine of engines.engines) {
       const first = steady.findIndex(([device]) => engines.engineOf(String(device)) === engine);
-      engines.apply(engine, { kind: "deleteSeries", patterns: [`${steady.splice(first, 1)[0]?.[0]}.v`] });
+      engines.apply(engine, { kind: "deleteSeries", patterns: [String(steady.splice(first, 1)[0]?.[0])] });
     }
   }
   expect((await result).filter(([device]) => steady.some(([kept]) => kept === device))).toEqual(steady);
 });
+
+it.each(["first", "later"])(
+  "a path sorts before a longer one whose series come earlier, if that is added %s",
+  async (when) => {
+    const cluster = new TestCluster(engines.engines, ["root.t"]);
+    const devices: string[] = [];
+    const add = (device: string): void => {
+      const points = [{ time: 1n, value: devices.push(device) - 1 }];
+      engines.insertPoints({ device, measurement: "v", type: DataType.INT32, points });
+    };
+    for (let host = 0; host < HOSTS; host++) add(`root.t.cpu.d${host}`);
+    if (when === "later") await cluster.rows("SELECT v FROM root.t.cpu.** ALIGN BY DEVICE");
+    for (let host = 0; host < 30; host++) add(`root.t.cpu.d${host}-a`);
+    for (const alignment of ["DEVICE", "TAGS()"]) {
+      const { rows } = await cluster.rows(`SELECT v FROM root.t.cpu.** ALIGN BY ${alignment}`);
+      expect(rows.map(({ values }) => devices[Number(values.at(-1))])).toEqual(devices.toSorted());
+    }
+  },
+);

@@ -264,8 +264,8 @@ function* orderMembers(
 function* setColumn(context: ReplicaContext, { table, rows }: MemberRows, source: ColumnSource): Steps<RowColumn> {
   const { budget } = context;
   const column = columnOf(context, table, source);
-  // A dictionary takes up to three times the memory that its values take in a result.
-  const maxBytes = column.sizeBytes + 3 * budget.maxBytes;
+  // A dictionary takes up to twice the memory that its values take in a result.
+  const maxBytes = column.sizeBytes + 2 * budget.maxBytes;
   yield* encodedColumn(context, table, rows, source, maxBytes, column);
   if (column.sizeBytes > maxBytes) budget.reserve(budget.maxBytes + 1, ADVICE);
   return column;

@@ -14,7 +14,7 @@ export const NO_ROW = 2 ** 32 - 1;
 
 /** The objects of a column, and a distinct value without its characters. */
 const COLUMN_BYTES = 512;
-const VALUE_BYTES = 88;
+const VALUE_BYTES = 68;
 const ROWS_PER_STEP = 65_536;
 
 /** Derives a text from each row. Columns with the same name have the same values. */

@@ -26,6 +26,7 @@ import { REPAIR_MUTATIONS } from "./catalogue/repair.ts";
 import { RESTORING_MUTATIONS } from "./catalogue/restoring.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
+import { SELECTION_MUTATIONS } from "./catalogue/selections.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { SPEED_MUTATIONS } from "./catalogue/speed.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
@@ -78,6 +79,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
   ...SPEED_MUTATIONS,
+  ...SELECTION_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,
 ];
 
