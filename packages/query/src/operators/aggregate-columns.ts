@@ -7,10 +7,7 @@ import { type AggregateColumn, type AggregateItem, type KeyedColumn, type Resolv
 /** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
 export function levelOfDevice(device: string, levels: readonly number[]): string {
   // The path is known to be valid, and validating it again would take most of the time.
-  return levelOfNodes(device.includes('"') ? splitPath(device) : device.split("."), levels);
-}
-
-export function levelOfNodes(nodes: readonly string[], levels: readonly number[]): string {
+  const nodes = device.includes('"') ? splitPath(device) : device.split(".");
   return nodes.map((node, at) => (at === 0 || levels.includes(at) ? node : "*")).join(".");
 }
 

@@ -1,7 +1,7 @@
-import { findPrefix, isPrefixPath, isWildcard, nodesOf, PathPattern } from "@ringtide/common";
+import { type ByteCache, findPrefix, isPrefixPath, isWildcard, nodesOf, PathPattern } from "@ringtide/common";
 import type { SchemaView } from "@ringtide/engine";
+import type { Fragment } from "../model.ts";
 import { comparePaths } from "../series.ts";
-import type { ReplicaContext } from "./resolve.ts";
 
 /** A series pattern, split into a test of the device and a test of the measurement. */
 export class SeriesPattern {
@@ -163,7 +163,12 @@ const PATTERN_BYTES = 768;
 const PATTERN_COPIES = 6;
 
 /** The panels of a dashboard repeat their patterns with other values of the tags, so the parsed form is cached. */
-export function devicePathsOf({ fragment: { patterns }, derived: cache }: ReplicaContext): DevicePaths {
+export function devicePathsOf(context: {
+  readonly fragment: Fragment;
+  readonly derived: ByteCache<unknown>;
+}): DevicePaths {
+  const { patterns } = context.fragment;
+  const cache = context.derived;
   const key = `patterns ${JSON.stringify(patterns)}`;
   const known = cache.get(key) as DevicePaths | undefined;
   if (known !== undefined) return known;
