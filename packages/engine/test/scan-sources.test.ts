@@ -14,7 +14,7 @@ const start = useHosts();
 const { signal } = new AbortController();
 const { DOUBLE } = DataType;
 const DEVICES = range(0, 6).map((n) => `root.sg.d${n}`);
-const [FIRST, SECOND] = DEVICES as [string, string];
+const [FIRST, SECOND, THIRD] = DEVICES as [string, string, string];
 const NAMES = ["a", "b"];
 const SERIES = NAMES.map((measurement) => ({ measurement, type: DOUBLE }));
 
@@ -138,8 +138,9 @@ it("finds an overwritten row behind other late rows, however many", async () => 
   for (const lateRows of [1, 100, 600]) {
     const fleet = await openFleet();
     fleet.write([5000]);
-    fleet.write(range(1000, lateRows), [FIRST]);
+    fleet.write(range(1000, lateRows), [FIRST, THIRD]);
     fleet.write([40], [FIRST]);
+    fleet.write([5000], [THIRD]);
     await fleet.check();
     await fleet.host.flushMemtable();
     fleet.write([...range(2000, lateRows), 5000], [SECOND]);
