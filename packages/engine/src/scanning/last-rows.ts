@@ -10,7 +10,7 @@ import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, MAX_INDEX_BYTES, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
-import { columnReaderOf, forEachView, type PackView, PackViews } from "./pack-reader.ts";
+import { columnReaderOf, forEachPack, type PackView, PackViews } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
 import { Selection } from "./selection.ts";
 import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
@@ -188,13 +188,17 @@ class LatestRows {
     const { isRead } = this.pass;
     for (let at = 0; at < isRead.length; at++) isRead[at] = this.#versions[at] === version ? 1 : 0;
     return layer.forEachEntry(this.pass, MAX_INDEX_BYTES, ({ packs }) =>
-      forEachView(
+      forEachPack(
         layer.file,
         packs,
         (pack) => this.#views.of(pack),
-        (rows, view) => this.#readView(layer, rows, view),
+        (rows, views) => this.#readPack(layer, rows, views),
       ),
     );
+  }
+
+  *#readPack(layer: FileLayer, all: PackRows, views: readonly PackView[]): Steps {
+    for (const view of views) yield* this.#readView(layer, all, view);
   }
 
   *#readView({ file }: FileLayer, all: PackRows, view: PackView): Steps {
@@ -207,7 +211,8 @@ class LatestRows {
       rows[i] = (starts[(members[i] as number) + 1] as number) - 1;
       offsets[i] = lastTimes[members[i] as number] as number;
     }
-    const read = columnReaderOf(file, all, view, { from: 0, to: header.rows }, pass.beginSource());
+    pass.runs.clear();
+    const read = columnReaderOf(file, view, header.rows, (column) => all.take(column, rows));
     const columns = view.shape.types.map((_, series) => read(series, rows));
     const partial = columns.filter(({ present }) => present !== undefined);
     const filled = filledRows(count, columns);

@@ -27,7 +27,7 @@ import { filledRows, LazyScanBatch, type SourcePass, type SourceRows, type Steps
 /** The bodies that are read at a time. */
 const BODY_BYTES = 1024 * 1024;
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
-const COMPARED_VIEWS = 16;
+const COMPARED_VIEWS = 64;
 const VALUE_BYTES = 8;
 
 /** The members of a pack that have the same requested series in the same columns. */
@@ -111,12 +111,12 @@ export class PackViews {
   }
 }
 
-/** Calls `read` for each view that `viewsOf` returns. A pack that is not cached is loaded with the next needed ones. */
-export function* forEachView(
+/** Calls `read` for each pack for which `viewsOf` returns views. A pack that is not cached is loaded with the next needed ones. */
+export function* forEachPack(
   file: ScannedFile,
   packs: readonly Pack[],
   viewsOf: (pack: Pack, isAhead: boolean) => readonly PackView[],
-  read: (rows: PackRows, view: PackView) => Steps,
+  read: (rows: PackRows, views: readonly PackView[]) => Steps,
 ): Steps {
   const loaded = new Map<Pack, PackRows>();
   const rowsOf = (pack: Pack) => loaded.get(pack) ?? file.withCachedRows(pack, (rows) => rows);
@@ -135,8 +135,7 @@ export function* forEachView(
       );
       views = viewsOf(pack, true);
     }
-    const rows = views.length === 0 ? undefined : (rowsOf(pack) as PackRows);
-    for (const view of views) yield* read(rows as PackRows, view);
+    if (views.length > 0) yield* read(rowsOf(pack) as PackRows, views);
     yield;
   }
 }
@@ -150,7 +149,7 @@ export function readPacks(pass: SourcePass, finder: PackViews, file: ScannedFile
           pass.countBlock(file, view.found, pack.rowsOf(member), isNeeded);
       return isNeeded;
     });
-  return forEachView(file, packs, viewsOf, (rows, view) => readView(pass, file, rows, view));
+  return forEachPack(file, packs, viewsOf, (rows, views) => readPack(pass, file, rows, views));
 }
 
 /** Asks the request with the bounds of the pack, which are those of all its members together. */
@@ -171,37 +170,36 @@ function mayChangeResult(
   return needsPack?.(device, statisticsOf, pack.base, pack.firstTime, pack.lastTime) !== false;
 }
 
-/** Returns a reader for the series of a view, among the rows [from, to) of its pack. */
+/** Returns a reader for the series of a view. `decode` reads the columns of its pack, or of some consecutive rows of it. */
 export function columnReaderOf(
   file: ScannedFile,
-  all: PackRows,
   { shape, columns }: PackView,
-  { from, to }: { readonly from: number; readonly to: number },
-  allocate: ReturnType<SourcePass["beginSource"]>,
+  allRows: number,
+  decode: ColumnReader,
 ): ColumnReader {
   let emptyOf: ReturnType<typeof emptyColumns> | undefined;
   return (series, rows) => {
     const column = columns[series] as number;
     const type = storedType((shape.series[series] as ScannedSeries).type);
     if (column < 0) {
-      emptyOf ??= emptyColumns(to - from);
+      emptyOf ??= emptyColumns(allRows);
       return rows === undefined ? emptyOf(type) : emptyColumn(type, rows.length);
     }
     try {
-      if (rows === undefined) return columnAs(all.decodeRows(column, from, to, allocate), type);
-      return columnAs(all.take(column, from === 0 ? rows : rows.map((row) => from + row)), type);
+      return columnAs(decode(column, rows), type);
     } catch (error) {
       throw file.failureOf(error);
     }
   };
 }
 
-function* readView(pass: SourcePass, file: ScannedFile, all: PackRows, view: PackView): Steps {
+/** The views share the decoded columns. Devices that leave out values have their series in many different orders. */
+function* readPack(pass: SourcePass, file: ScannedFile, all: PackRows, views: readonly PackView[]): Steps {
   const { pack } = all;
-  const { shape, columns, members } = view;
-  const first = members.from[0] as number;
-  const end = members.to[members.count - 1] as number;
-  const span = { from: pack.starts[first] as number, to: pack.starts[end] as number };
+  const first = views.reduce((least, { members }) => Math.min(least, members.from[0] as number), pack.members);
+  const end = views.reduce((greatest, { members }) => Math.max(greatest, members.to[members.count - 1] as number), 0);
+  const from = pack.starts[first] as number;
+  const to = pack.starts[end] as number;
   const allocate = pass.beginSource();
   let offsets: Float64Array;
   try {
@@ -209,8 +207,29 @@ function* readView(pass: SourcePass, file: ScannedFile, all: PackRows, view: Pac
   } catch (error) {
     throw file.failureOf(error);
   }
-  const times = { base: pack.base, offsets };
-  const read = columnReaderOf(file, all, view, span, allocate);
+  const decoded = new LazyBatch({ base: pack.base, offsets }, pack.types, (column, rows) =>
+    rows === undefined
+      ? all.decodeRows(column, from, to, allocate)
+      : all.take(column, from === 0 ? rows : rows.map((row) => from + row)),
+  );
+  for (const view of views) yield* readView(pass, file, pack, view, decoded, from);
+}
+
+/** `decoded` has the pack's rows from `firstRow` on. */
+function* readView(
+  pass: SourcePass,
+  file: ScannedFile,
+  pack: Pack,
+  view: PackView,
+  decoded: LazyBatch,
+  firstRow: number,
+): Steps {
+  const { shape, columns, members } = view;
+  const { times } = decoded;
+  const read = columnReaderOf(file, view, decoded.rows, (column, rows) =>
+    rows === undefined ? decoded.column(column) : decoded.take(column, rows),
+  );
+  pass.runs.clear();
   const types: readonly DataType[] = pass.needsOnlyTimes ? [] : shape.types;
   const batch = new LazyScanBatch(times, types, read, pass.runs);
   const columnOf = (series: number) => (series < types.length ? batch.column(series) : read(series));
@@ -235,7 +254,7 @@ function* readView(pass: SourcePass, file: ScannedFile, all: PackRows, view: Pac
     },
   };
   pass.moveTo(pack.base);
-  addMembers(pass, pack, members, source, span.from);
+  addMembers(pass, pack, members, source, firstRow);
   const { runs } = pass;
   if (runs.count > 0 && !isWorthCopying(pass, pack, view, batch.rows)) {
     batch.runs = runs.finish();
