@@ -1,7 +1,7 @@
 /* The last points of a fleet that arrive as rows must be the same as those that arrive one by one. */
 
 import { assert } from "@ringtide/common";
-import { DataType, type Point, plainRow, RowBuilder, timeAt, valueAt } from "@ringtide/tsfile";
+import { DataType, MAX_PACK_COLUMNS, type Point, plainRow, RowBuilder, timeAt, valueAt } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { CACHED_LAST_DEVICES, encodeCommand } from "../src/index.ts";
 import type { DevicesRequest, ScanBatch } from "../src/scans.ts";
@@ -113,4 +113,17 @@ describe.each(["memory", "a pack"])("last rows in %s", (place) => {
     if (place !== "memory") await host.flushMemtable();
     expect(await compare(host)).toBe(DEVICES.length);
   });
+});
+
+it("finds the only wanted row of a wide pack that is not cached", async () => {
+  const host = await start({ cacheBytes: 0 });
+  const wide = ["a", "b", ...range(0, MAX_PACK_COLUMNS - 2).map((n) => `s${n}`)];
+  for (const [at, device] of DEVICES.slice(0, 2).entries()) {
+    const valuesOf = (column: number): number[] => [1, 2].map((row) => Math.sqrt(column + row / 3 + at / 7));
+    insert(host, block(device, [10n, 20n], ...wide.map((name, column) => [name, DOUBLE, valuesOf(column)] as const)));
+  }
+  for (const device of DEVICES.slice(2)) writeRow(host, device, 20);
+  await host.flushMemtable();
+  for (const device of DEVICES.slice(1)) writeRow(host, device, 20);
+  expect(await compare(host)).toBe(DEVICES.length);
 });

@@ -7,7 +7,7 @@ import { ERA_SPAN, hasBit, isBytesType, MAX_TIME, type PackRows } from "@ringtid
 import type { Memtable } from "../memory/memtable.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { ReadableReplica } from "./device-queue.ts";
-import { FileLayer, type LoadedEntries, MAX_INDEX_BYTES, type ScanTools } from "./file-layer.ts";
+import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
 import { columnReaderOf, forEachPack, type PackView, PackViews } from "./pack-reader.ts";
@@ -184,10 +184,11 @@ class LatestRows {
     return buffer;
   }
 
+  /** All these rows are in packs, which must be loaded whatever their size. */
   readFile(layer: FileLayer, version: number): Steps {
     const { isRead } = this.pass;
     for (let at = 0; at < isRead.length; at++) isRead[at] = this.#versions[at] === version ? 1 : 0;
-    return layer.forEachEntry(this.pass, MAX_INDEX_BYTES, ({ packs }) =>
+    return layer.forEachEntry(this.pass, Number.POSITIVE_INFINITY, ({ packs }) =>
       forEachPack(
         layer.file,
         packs,
