@@ -1,5 +1,6 @@
 /* Groups name each device of a tag set once, and the coordinator merges their rows by the ranks of those names. */
 
+import { isDeepStrictEqual } from "node:util";
 import { encodedMessage } from "@ringtide/common";
 import { DataType, TagColumn, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
@@ -37,6 +38,13 @@ function expectedRows(isDescending: boolean, isByRack = false): unknown[] {
   }));
 }
 
+/** Compares row by row, because a diff of thousands of rows takes a minute. */
+function expectRows({ rows }: { readonly rows: readonly unknown[] }, expected: readonly unknown[]): void {
+  expect(rows.length).toBe(expected.length);
+  const at = rows.findIndex((row, place) => !isDeepStrictEqual(row, expected[place]));
+  expect(rows[at], `row ${at}`).toEqual(expected[at]);
+}
+
 /** Returns the list to which the messages of the remote groups are added. */
 function recordMessages(cluster: TestCluster): SetsMessage[] {
   const messages: SetsMessage[] = [];
@@ -59,7 +67,7 @@ it("sends each name once, unless a node of 0.6.0 may coordinate", async () => {
   for (const clusterVersion of [6, 7]) {
     const cluster = clusterOf(engines, { clusterVersion, maxMemoryBytes: 1 << 20 });
     const messages = recordMessages(cluster);
-    expect((await cluster.rows(`${SELECT} ALIGN BY TAGS()`)).rows).toEqual(expectedRows(false));
+    expectRows(await cluster.rows(`${SELECT} ALIGN BY TAGS()`), expectedRows(false));
     expect(messages.length).toBeGreaterThan(4);
     expect(new Set(messages.map(({ numbering }) => numbering !== undefined))).toEqual(new Set([clusterVersion === 7]));
     if (clusterVersion === 7) expect(messages.flatMap(({ devices }) => devices).sort()).toEqual(remote.sort());
@@ -69,7 +77,7 @@ it("sends each name once, unless a node of 0.6.0 may coordinate", async () => {
 it("starts its numbers again when the coordinator has no room for more names", async () => {
   const cluster = clusterOf(await openFleet(), { maxMemoryBytes: 128 * 1024 });
   const messages = recordMessages(cluster);
-  expect((await cluster.rows(`${SELECT} ALIGN BY TAGS()`)).rows).toEqual(expectedRows(false));
+  expectRows(await cluster.rows(`${SELECT} ALIGN BY TAGS()`), expectedRows(false));
   expect(messages.filter(({ numbering }) => numbering?.known === 0).length).toBeGreaterThan(TIMES);
 });
 
@@ -80,15 +88,15 @@ it.each([
   ["ORDER BY TIME DESC", "rack", 64 << 20],
 ])("orders rows of one time by path: %s by (%s)", async (order, key, maxMemoryBytes) => {
   const cluster = clusterOf(await openFleet(), { maxMemoryBytes });
-  const { rows } = await cluster.rows(`${SELECT} ${order} ALIGN BY TAGS(${key})`);
-  expect(rows).toEqual(expectedRows(order !== "", key !== ""));
+  const result = await cluster.rows(`${SELECT} ${order} ALIGN BY TAGS(${key})`);
+  expectRows(result, expectedRows(order !== "", key !== ""));
 });
 
 it("a resumed read has the same rows, although the next replica numbers the devices differently", async () => {
   const first = clusterOf(await openFleet());
   for (const messages of [2, 3, 4]) {
     const cluster = Object.assign(new FailingCluster(first, onceAfter(messages)), { maxMemoryBytes: 1 << 20 });
-    expect((await cluster.rows(`${SELECT} ALIGN BY TAGS()`)).rows).toEqual(expectedRows(false));
+    expectRows(await cluster.rows(`${SELECT} ALIGN BY TAGS()`), expectedRows(false));
     expect(cluster.failures).toBe(3);
   }
 });
