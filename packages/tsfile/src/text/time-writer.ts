@@ -61,8 +61,8 @@ export class TimeWriter {
   constructor(precision: Precision, syntax: TimeSyntax) {
     this.#syntax = syntax;
     this.#secondTicks = Number(TICKS_PER_MS[precision]) * 1000;
-    this.#tickDigits = Math.round(Math.log10(this.#secondTicks));
-    this.#unitDigits = syntax.form === "number" ? Math.max(0, Math.round(9 - Math.log10(syntax.unitNs))) : 0;
+    this.#tickDigits = String(this.#secondTicks).length - 1;
+    this.#unitDigits = syntax.form === "number" ? Math.max(0, 10 - String(syntax.unitNs).length) : 0;
   }
 
   /** Sets the time in ticks from which the offsets of `write` count. */
