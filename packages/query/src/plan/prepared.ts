@@ -1,6 +1,6 @@
 /*
  * Reuses the plan of a repeated statement for other parameters. Only a query that the binder completes without any lookup is
- * prepared, and its groups are found anew, so a prepared plan has nothing that a change of the cluster could outdate.
+ * prepared, and its groups are checked each time, so a prepared plan has nothing that a change of the cluster could outdate.
  */
 
 import type { PathPattern } from "@ringtide/common";
