@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadConfig } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
 import type { EndpointHost } from "@ringtide/session";
 import { expect, it } from "vitest";
 import { httpPortRoutes } from "../src/endpoints/http/routes.ts";
@@ -18,7 +19,7 @@ it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags: {} });
   const routes = httpPortRoutes(
-    { config } as EndpointHost,
+    { config, clock: systemClock } as EndpointHost,
     monitoringPages({} as NodeMetrics, {} as Readiness, () => true),
   );
   const mounted = routes
