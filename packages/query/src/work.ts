@@ -50,5 +50,3 @@ export async function paced<T>(work: Work<T>, pacer: Pacer): Promise<T> {
     if (pacer.isDue) await pacer.pace();
   }
 }
-
-export { drive as runSteps, type Steps, waitFor } from "@ringtide/common";

@@ -1,3 +1,4 @@
+import type { Steps } from "@ringtide/common";
 import { endOfNode, nodesOf, splitSeries } from "@ringtide/common";
 import type { ScannedSeries, Series } from "@ringtide/engine";
 import { DataType, seriesTypeOf } from "@ringtide/tsfile";
@@ -5,7 +6,6 @@ import type { ResolvedSeries } from "../model.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
-import type { Steps } from "../work.ts";
 import type { NamedSeries } from "./alias-schema.ts";
 import type { DevicePaths, SeriesPattern } from "./device-paths.ts";
 import { DEVICES_PER_STEP, type DeviceRows, HAS_ALIASES, OWN_KIND } from "./device-rows.ts";

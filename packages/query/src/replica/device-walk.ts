@@ -1,7 +1,7 @@
 /* Finds the devices that a fragment's patterns and condition on tags choose, as rows of tables. */
 
+import { drive, type Steps, waitFor } from "@ringtide/common";
 import { isInPart } from "../resumed.ts";
-import { runSteps, type Steps, waitFor } from "../work.ts";
 import { type DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import { DEVICES_PER_STEP, DeviceRows, FEW_DEVICES, RowsView, sharedRows } from "./device-rows.ts";
 import type { ReplicaContext } from "./resolve.ts";
@@ -152,8 +152,8 @@ function firstRowsOf(table: DeviceRows, rows: Uint32Array): Uint32Array {
 /** Yields the candidates that satisfy the fragment's condition on tags, in the order that the fragment needs. */
 export async function* chosenDevices(context: ReplicaContext, paths: DevicePaths): AsyncGenerator<ChosenDevices> {
   const { pacer } = context;
-  const walk = new DeviceWalk(context, paths, await runSteps(sharedRows(context, paths), pacer));
-  for (let some = await runSteps(walk.next(), pacer); some !== undefined; some = await runSteps(walk.next(), pacer)) {
+  const walk = new DeviceWalk(context, paths, await drive(sharedRows(context, paths), pacer));
+  for (let some = await drive(walk.next(), pacer); some !== undefined; some = await drive(walk.next(), pacer)) {
     const { table, rows, partly } = some;
     yield { devices: Array.from(rows, (row) => table.paths[row] as string), partly };
   }

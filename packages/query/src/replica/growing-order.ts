@@ -1,8 +1,8 @@
 /* Lists of numbers, such as the rows of a table of devices. */
 
-import { firstWhere } from "@ringtide/common";
+import { firstWhere, type Steps } from "@ringtide/common";
 import { rowNumbers } from "@ringtide/tsfile";
-import { type Steps, sortOrder } from "../work.ts";
+import { sortOrder } from "../work.ts";
 
 const SEARCHES_PER_STEP = 256;
 

@@ -1,5 +1,6 @@
 /* Orders the selected devices by tag set, for ALIGN BY TAGS. */
 
+import { drive, type Steps } from "@ringtide/common";
 import type { DeviceTags } from "@ringtide/tsfile";
 import { splitLastNode } from "../expressions/held.ts";
 import type { Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
@@ -7,7 +8,6 @@ import { leafSeries } from "../plan/range.ts";
 import { isInPart, measurementKey } from "../resumed.ts";
 import { comparePaths } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
-import { runSteps, type Steps } from "../work.ts";
 import { type DeviceKind, kindBytes, RowKinds, storedSeries } from "./device-kinds.ts";
 import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
 import { DEVICES_PER_STEP, DeviceRows, type RowsView, type StoredTags, sharedRows } from "./device-rows.ts";
@@ -69,7 +69,7 @@ const ADVICE = "select fewer devices with a condition on tags or a narrower path
 
 /** Finds the members. Those of an earlier query are reused if none of the candidates has changed. */
 export function findMembers(context: ReplicaContext, operation: SetsOperation): Members | Promise<Members> {
-  return runSteps(selectMembers(context, operation), context.pacer);
+  return drive(selectMembers(context, operation), context.pacer);
 }
 
 function* selectMembers(context: ReplicaContext, operation: SetsOperation): Steps<Members> {

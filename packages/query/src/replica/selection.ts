@@ -1,11 +1,11 @@
 /* Selects what a fragment reads: devices with their kinds. It caches them with what queries derive from them. */
 
+import { drive, type Steps } from "@ringtide/common";
 import type { LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { DeviceSeries, ResolvedSeries } from "../model.ts";
 import { comparePaths, filtersEachDevice } from "../series.ts";
 import { choiceKey } from "../wire/fragment.ts";
-import { runSteps, type Steps } from "../work.ts";
 import { type DeviceKind, kindBytes, RowKinds, type SelectedRows } from "./device-kinds.ts";
 import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
 import { type RowsView, sharedRows } from "./device-rows.ts";
@@ -117,7 +117,7 @@ export function kindsBytes(kinds: Iterable<DeviceKind>): number {
  * order. Otherwise they are in the order of their series, which decides the order of rows or columns.
  */
 export function findDevices(context: ReplicaContext): FoundDevices | Promise<FoundDevices> {
-  return runSteps(selectDevices(context), context.pacer);
+  return drive(selectDevices(context), context.pacer);
 }
 
 function* selectDevices(context: ReplicaContext): Steps<FoundDevices> {
@@ -229,12 +229,12 @@ export async function* deviceLists(context: ReplicaContext, found: FoundDevices)
 export async function* laterLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
   const { budget, pacer } = context;
   const paths = devicePathsOf(context);
-  const shared = await runSteps(sharedRows(context, paths), pacer);
+  const shared = await drive(sharedRows(context, paths), pacer);
   const rowKinds = new RowKinds(context, paths);
   const walk = new DeviceWalk(context, paths, shared, found.first.paths.at(-1));
   const lists = new ListReader(walk, rowKinds, maxListed(context));
   while (!lists.isDone) {
-    const list = await runSteps(lists.next(), pacer);
+    const list = await drive(lists.next(), pacer);
     if (list.paths.length > 0) yield list;
   }
   budget.release(kindsBytes(rowKinds.kinds.byKey.values()));

@@ -1,5 +1,6 @@
 /* Applies a fragment's condition on tags to a table of devices, through the columns of its tags where it can. */
 
+import { drive, type Steps, waitFor } from "@ringtide/common";
 import { DataType, rowNumbers } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
@@ -7,7 +8,6 @@ import { compilePacedPredicate } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
 import { tagSetOf, valuesOfSet } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
-import { runSteps, type Steps, waitFor } from "../work.ts";
 import { DevicePaths } from "./device-paths.ts";
 import { type DeviceRows, FEW_DEVICES, type RowsView, SMALL_SHARE, sharedRows } from "./device-rows.ts";
 import { joined } from "./growing-order.ts";
@@ -91,7 +91,7 @@ export async function indexedValues(
   path: string,
   key: string,
 ): Promise<readonly string[] | undefined> {
-  return await runSteps(distinctValues(context, path, key), context.pacer);
+  return await drive(distinctValues(context, path, key), context.pacer);
 }
 
 function* distinctValues(context: ReplicaContext, path: string, key: string): Steps<readonly string[] | undefined> {
