@@ -178,7 +178,11 @@ describe("a table that follows", () => {
       }
       await sql("FLUSH");
       await cluster.run(300_000);
-      return cluster.node(0).machine.disk.usedBytes;
+      // The size of the log's open segment depends on when the last one ended. A log that is held has older segments.
+      const { disk } = cluster.node(0).machine;
+      const segments = disk.files("/data/log").filter(({ path }) => path.includes("/segment-"));
+      const open = segments.reduce((newest, segment) => (segment.path > newest.path ? segment : newest));
+      return disk.usedBytes - open.sizeBytes;
     };
     const [without, away] = [await usedBytes(false), await usedBytes(true)];
     console.log(`after ${HOURS} hours of rows a node has ${without} bytes, and ${away} with a task that waits`);
