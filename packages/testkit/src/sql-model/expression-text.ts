@@ -1,4 +1,5 @@
-import type { Call, Expression } from "@ringtide/sql";
+import { ticksLiteral } from "@ringtide/common";
+import { type Call, type Expression, isComparison } from "@ringtide/sql";
 
 /** Formats an expression as SQL, with parentheses around every operator expression. */
 export function textOf(expression: Expression): string {
@@ -27,8 +28,16 @@ function quoted(text: string): string {
   return `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 }
 
+/** A number that looks like a time in another unit is refused unless it has a sign. */
+function textBesideTime(input: Expression): string {
+  const isTicks = input.kind === "constant" && input.value.kind === "integer";
+  return isTicks ? ticksLiteral(input.value.value, "ms") : textOf(input);
+}
+
 function textOfCall({ function: name, inputs, parameters = new Map<string, string>() }: Call): string {
-  const texts = inputs.map(textOf);
+  const testsTime =
+    (isComparison(name) || ["in", "not in", "between"].includes(name)) && inputs.some(({ kind }) => kind === "time");
+  const texts = inputs.map(testsTime ? textBesideTime : textOf);
   const [first = "", ...others] = texts;
   switch (name) {
     case "not":
