@@ -388,3 +388,11 @@ export class ByteReader {
     if (this.remaining !== 0) this.fail(`${this.remaining} trailing bytes`);
   }
 }
+
+/** Returns the array, or a longer copy of it that has at least this length. */
+export function withRoom(numbers: Uint32Array, length: number): Uint32Array {
+  if (length <= numbers.length) return numbers;
+  const larger = new Uint32Array(Math.max(length, Math.ceil(1.25 * numbers.length) + 8));
+  larger.set(numbers);
+  return larger;
+}

@@ -1,4 +1,4 @@
-import { nearestTtlPath } from "@ringtide/common";
+import { nearestTtlPath, withRoom } from "@ringtide/common";
 import type { Device } from "./device.ts";
 
 /** No device or series has this id, and no device has this kind. */
@@ -153,11 +153,4 @@ const NO_TTLS: TtlClasses = { of: () => -1 };
 
 function partitionBy(paths: readonly string[]): TtlPartition {
   return { paths: new Set(paths), classOfPath: new Map(), examples: [] };
-}
-
-function withRoom(numbers: Uint32Array, length: number): Uint32Array {
-  if (length <= numbers.length) return numbers;
-  const larger = new Uint32Array(Math.max(length, Math.ceil(1.25 * numbers.length)));
-  larger.set(numbers);
-  return larger;
 }

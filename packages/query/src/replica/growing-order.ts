@@ -49,14 +49,6 @@ export class GrowingOrder {
   }
 }
 
-/** Returns the array, or a longer copy of it that has at least this length. */
-export function withRoom(numbers: Uint32Array, length: number): Uint32Array {
-  if (length <= numbers.length) return numbers;
-  const larger = new Uint32Array(Math.max(length, Math.ceil(1.25 * numbers.length) + 8));
-  larger.set(numbers);
-  return larger;
-}
-
 export function rowsAt(rows: Uint32Array, positions: Uint32Array): Uint32Array {
   const taken = new Uint32Array(positions.length);
   for (let at = 0; at < taken.length; at++) taken[at] = rows[positions[at] as number] as number;

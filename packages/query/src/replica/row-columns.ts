@@ -1,10 +1,11 @@
 /* Dictionary-encoded columns of a table of devices: their tags, their tag sets, and the patterns that they match. */
 
 import type { Steps } from "@ringtide/common";
+import { withRoom } from "@ringtide/common";
 import { comparePaths } from "../series.ts";
 import { markedValue, type TagSet, tagSetOf } from "../set-batch.ts";
 import { DEVICES_PER_STEP, type DeviceRows } from "./device-rows.ts";
-import { GrowingOrder, withRoom } from "./growing-order.ts";
+import { GrowingOrder } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type Tagged, tagOf } from "./series-tags.ts";
 
