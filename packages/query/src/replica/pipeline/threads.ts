@@ -55,6 +55,7 @@ export function* aggregateOnThreads(context: ReplicaContext, scan: AggregatedSca
     ...scan,
     statistics: held === undefined ? hints.statistics : undefined,
     needsDevice,
+    isUnordered: hints.isUnordered,
   });
   const splitting = reader.split?.(request, {
     taskValues,
