@@ -206,6 +206,17 @@ it("tells devices apart that have different series in one column", async () => {
   await fleet.checkEverywhere();
 });
 
+it("returns the devices that leave out values in one batch for each source", async () => {
+  const fleet = new Fleet(await start());
+  const orders = [["a"], ["b", "a"], ["b"], ["a", "b"]];
+  for (const time of range(0, 3))
+    for (const [at, device] of DEVICES.entries()) fleet.write([time], [device], orders[(at + time) % orders.length]);
+  const request = { devices: DEVICES, seriesOf: () => SERIES, range: ALWAYS, signal, isUnordered: true };
+  expect(await Array.fromAsync(fleet.host.engine.scan(request))).toHaveLength(1);
+  await fleet.checkEverywhere();
+  expect(await Array.fromAsync(fleet.host.engine.scan(request))).toHaveLength(1);
+});
+
 it("cuts packs and buffered rows at the TTL of each device", async () => {
   const floors = [
     { path: FIRST, from: 20n },

@@ -54,6 +54,28 @@ it.each([
   expect((await run(sql, type, written)).values).toEqual([value]);
 });
 
+it("finds a NaN beside values that do not pass", async () => {
+  const engines = await openEngines();
+  for (const device of DEVICES) write(engines, device, 0n, ["s", DOUBLE, [5, Number.NaN]]);
+  await engines.flush();
+  const { rows } = await clusterOf(engines).rows("SELECT count(s) FROM root.g.* WHERE s != 5 ALIGN BY TAGS()");
+  expect(rows.map(({ values }) => values.at(-1))).toEqual([4n]);
+});
+
+it("takes the bounds of a series from all columns in which the members have it", async () => {
+  const engines = await openEngines();
+  for (const device of DEVICES) write(engines, device, 0n, ["s", DOUBLE, [5]], ["t", DOUBLE, [5]]);
+  await engines.flush();
+  for (const [at, device] of DEVICES.entries())
+    if (at === 2) write(engines, device, 1n, ["t", DOUBLE, [1]], ["s", DOUBLE, [9]]);
+    else write(engines, device, 1n, ["s", DOUBLE, [1]], ["t", DOUBLE, [1]]);
+  await engines.flush();
+  for (const sql of ["max_value(s) FROM root.g.*", "sum(s) FROM root.g.* WHERE s > 5"]) {
+    const { rows } = await clusterOf(engines).rows(`SELECT ${sql} ALIGN BY TAGS()`);
+    expect(rows.map(({ values }) => values.at(-1))).toEqual([9]);
+  }
+});
+
 it("sums the same with any number of threads", async () => {
   const engines = await openEngines();
   const devices = devicesOfGroup(60);

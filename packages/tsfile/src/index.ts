@@ -125,6 +125,7 @@ export {
   sliceBatch,
   sliceColumn,
   takeColumn,
+  takeFromColumns,
   takeRows,
   takeTimes,
 } from "./rows.ts";

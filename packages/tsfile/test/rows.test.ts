@@ -16,6 +16,7 @@ import {
   rowsOf,
   sliceBatch,
   sortBatchByTime,
+  takeFromColumns,
   takeRows,
   timeAt,
   timesFromNumbers,
@@ -86,6 +87,20 @@ describe("rows of a batch", () => {
       10n,
       11n,
     ]);
+  });
+
+  it.each(TYPES)("can be taken from several columns of type %i", (type) => {
+    const picks = fc.array(fc.tuple(fc.nat(2), fc.nat(8)), { maxLength: 30 });
+    fc.assert(
+      fc.property(fc.array(columnOfType(type, 9), { minLength: 3, maxLength: 3 }), picks, (sources, picked) => {
+        const sourceOf = Uint16Array.from(picked, ([source]) => source);
+        const rows = Uint32Array.from(picked, ([, row]) => row);
+        const taken = takeFromColumns(type, sources, sourceOf, rows);
+        expect(picked.map((_, i) => valueAt(taken, i))).toEqual(
+          picked.map(([source, row]) => valueAt(sources[source] as Column, row)),
+        );
+      }),
+    );
   });
 
   it("can be sliced, taken, filtered, reversed and concatenated", () => {

@@ -81,8 +81,12 @@ export function isLate(page: DataView, at: number): boolean {
   return (page.getUint8(at + FORMAT_AT) & IS_LATE) !== 0;
 }
 
+export function formatNumberOf(page: DataView, at: number): number {
+  return page.getUint32(at + FORMAT_AT, true) >>> FLAG_BITS;
+}
+
 export function formatOf(formats: readonly RowFormat[], page: DataView, at: number): RowFormat {
-  return formats[page.getUint32(at + FORMAT_AT, true) >>> FLAG_BITS] as RowFormat;
+  return formats[formatNumberOf(page, at)] as RowFormat;
 }
 
 export function bodyOf(at: number, format: RowFormat): number {
@@ -101,6 +105,16 @@ export function textBytesBefore(page: DataView, at: number, { textsBefore }: Col
 /** The row must start a run. */
 export function seriesIdOf(page: DataView, at: number, column: number): number {
   return listsIds(page, at) ? page.getUint32(at - 4 - 4 * column, true) : page.getUint32(at - 4, true) + column;
+}
+
+/** The column of a series in a row that lists its ids, or -1. The search begins at `guess`, if that is a column. */
+export function listedColumnOf(page: DataView, at: number, width: number, id: number, guess: number): number {
+  const first = guess > 0 && guess < width ? guess : 0;
+  for (let column = first; column < width; column++)
+    if (page.getUint32(at - 4 - 4 * column, true) === id) return column;
+  for (let column = first - 1; column >= 0; column--)
+    if (page.getUint32(at - 4 - 4 * column, true) === id) return column;
+  return -1;
 }
 
 export function listsIds(page: DataView, at: number): boolean {

@@ -154,8 +154,12 @@ function positionsIn(device: Device | undefined, series: readonly ScannedSeries[
 /** The id of the device, and then those of the series at these positions. `NO_ID` stands for what is missing. */
 function idsAt(device: Device | undefined, positions: readonly number[]): number[] {
   const ids = [device?.id ?? NO_ID];
-  for (const position of positions) ids.push(device === undefined || position < 0 ? NO_ID : device.idAt(position));
+  for (const position of positions) ids.push(seriesIdAt(device, position));
   return ids;
+}
+
+export function seriesIdAt(device: Device | undefined, position: number): number {
+  return device === undefined || position < 0 ? NO_ID : device.idAt(position);
 }
 
 /** Looks up a list of series once for each kind of device. */
@@ -174,9 +178,11 @@ export class SeriesFinder {
   positionsOf(deviceId: number, series: readonly ScannedSeries[]): readonly number[] {
     const kind = this.#table.kindOf(deviceId);
     if (kind === this.#kind && series === this.#series) return this.#positions;
-    const ofKinds = this.#known.get(series) ?? new Map<number, readonly number[]>();
-    const positions = ofKinds.get(kind) ?? positionsIn(this.#table.device(deviceId), series);
-    this.#known.set(series, ofKinds.set(kind, positions));
+    let positions = this.#known.get(series)?.get(kind);
+    if (positions === undefined) {
+      positions = positionsIn(this.#table.device(deviceId), series);
+      this.#known.set(series, (this.#known.get(series) ?? new Map<number, readonly number[]>()).set(kind, positions));
+    }
     this.#kind = kind;
     this.#series = series;
     this.#positions = positions;

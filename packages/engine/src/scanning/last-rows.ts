@@ -3,14 +3,14 @@
  * device's latest row, so only that row is read.
  */
 
-import { ERA_SPAN, hasBit, isBytesType, MAX_TIME, type PackRows } from "@ringtide/tsfile";
+import { ERA_SPAN, hasBit, isBytesType, LazyBatch, MAX_TIME, type PackRows, pooledValues } from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
-import { columnReaderOf, forEachPack, type PackView, PackViews } from "./pack-reader.ts";
+import { forEachPack, type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
 import { Selection } from "./selection.ts";
 import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
@@ -204,7 +204,7 @@ class LatestRows {
 
   *#readView({ file }: FileLayer, all: PackRows, view: PackView): Steps {
     const { pass } = this;
-    const { base, starts, lastTimes, header } = all.pack;
+    const { base, starts, lastTimes, types } = all.pack;
     const { count, ids, from: members } = view.members;
     const rows = new Uint32Array(count);
     const offsets = new Float64Array(count);
@@ -213,8 +213,9 @@ class LatestRows {
       offsets[i] = lastTimes[members[i] as number] as number;
     }
     pass.runs.clear();
-    const read = columnReaderOf(file, view, header.rows, (column) => all.take(column, rows));
-    const columns = view.shape.types.map((_, series) => read(series, rows));
+    const lasts = new LazyBatch({ base, offsets }, types, (column) => all.take(column, rows));
+    const { read } = new ViewColumns(file, view, lasts, (nth) => nth + 1, pooledValues);
+    const columns = view.shape.types.map((_, series) => read(series));
     const partial = columns.filter(({ present }) => present !== undefined);
     const filled = filledRows(count, columns);
     for (let i = 0; i < count; i++) {

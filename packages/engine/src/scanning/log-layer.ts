@@ -5,7 +5,17 @@ import type { Memtable } from "../memory/memtable.ts";
 import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
 import { type RowList, readListed, type Stretch, takeListed } from "../memory/row-columns.ts";
 import type { Segment } from "../memory/row-log.ts";
-import { bodyOf, formatOf, listsIds, pageOf, previousOf, seriesIdOf, startOf, startsRun } from "../memory/row-pages.ts";
+import {
+  bodyOf,
+  formatNumberOf,
+  listedColumnOf,
+  listsIds,
+  pageOf,
+  previousOf,
+  seriesIdOf,
+  startOf,
+  startsRun,
+} from "../memory/row-pages.ts";
 import { NO_ID } from "./device-queue.ts";
 import type { Selection, Shape } from "./selection.ts";
 import { type Layer, LazyScanBatch, type SourcePass, type Steps } from "./source-pass.ts";
@@ -17,10 +27,23 @@ const BATCH_PAGE_BYTES = 1024 * 1024;
 /** Each row is a run, so all batches share these. */
 const RUN_STARTS = Uint32Array.from({ length: BATCH_ROWS + 1 }, (_, row) => row);
 const ERA_TICKS = Number(ERA_SPAN);
-const NO_COLUMNS: readonly number[] = [];
+/** How many groups of its format a row is compared with before it gets a new one. */
+const COMPARED_GROUPS = 4;
 
-interface ShapeStretch extends Stretch {
-  readonly shape: Shape;
+/** The rows of a batch that have one page and one format, and the same series in the same columns. */
+interface RowGroup extends Stretch {
+  readonly series: Shape["series"];
+  readonly types: Shape["types"];
+  /** Its position among the groups of the batch. */
+  readonly number: number;
+  /** The previous group with this format and page. */
+  readonly previous: RowGroup | undefined;
+  /** The number of series that its rows have. */
+  readonly found: number;
+  /** A row of this page and format belongs to it if it has this shape, and ids that are shifted alike. */
+  shape: number;
+  shift: number;
+  rows: number;
 }
 
 /** The numbers that `Buffers` has for each buffer. */
@@ -63,175 +86,184 @@ export class Buffers {
   }
 }
 
-/** Collects buffered rows of one era, and returns them as a batch for each list of series. */
+/** For each row of a batch: the position of its device in the selection, its time, and its position in its page. */
+interface RowArrays {
+  readonly ids: Uint32Array;
+  readonly offsets: Float64Array;
+  readonly places: Uint16Array;
+}
+
+function rowArrays(length: number): RowArrays {
+  return { ids: new Uint32Array(length), offsets: new Float64Array(length), places: new Uint16Array(length) };
+}
+
+/** Collects buffered rows of one era, and returns them as a batch for each list of series, sorted by their groups. */
 export class RowBatcher {
   readonly #pass: SourcePass;
   readonly #logged: LoggedRows;
   readonly #table: Int32Array;
-  readonly #maxRows: number;
-  readonly #ids: Uint32Array;
-  readonly #offsets: Float64Array;
-  readonly #places: Uint16Array;
+  readonly #added: RowArrays;
+  #sorted: RowArrays | undefined;
+  readonly #groupOf: Uint16Array;
+  #groups: RowGroup[] = [];
+  /** By the number of a format, its newest group. */
+  readonly #newest: (RowGroup | undefined)[];
+  readonly #columns: number[] = [];
   #rows = 0;
   #era = 0;
   #pageBytes = 0;
-  #stretches: ShapeStretch[] = [];
-  /** A row continues the last stretch if it has its page and format, this shape, and ids that are shifted alike. */
-  #open: ShapeStretch | undefined;
-  #shape = NO_SHAPE;
-  #shift = 0;
   /** By device: the last row whose run was searched, and the first row of that run. */
   #searched: Float64Array | undefined;
 
   constructor(pass: SourcePass, { logged, table }: Buffers) {
     const width = pass.selection.shapes.reduce((most, { series }) => Math.max(most, series.length), 1);
     const rows = logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
+    const maxRows = Math.min(BATCH_ROWS, rows, Math.ceil(BATCH_VALUES / width));
     this.#pass = pass;
     this.#logged = logged;
     this.#table = table;
-    this.#maxRows = Math.min(BATCH_ROWS, rows, Math.ceil(BATCH_VALUES / width));
-    this.#ids = new Uint32Array(this.#maxRows);
-    this.#offsets = new Float64Array(this.#maxRows);
-    this.#places = new Uint16Array(this.#maxRows);
+    this.#added = rowArrays(maxRows);
+    this.#groupOf = new Uint16Array(maxRows);
+    this.#newest = new Array<RowGroup | undefined>(logged.formats.length).fill(undefined);
   }
 
-  /** If it is false, `take` must be called before the next row is added. */
+  /** Rows of an era may be added only after it has returned true. `take` makes room. */
   hasRoomIn(era: number): boolean {
-    if (this.#rows === 0) this.#era = era;
-    return this.#rows < this.#maxRows && era === this.#era && this.#pageBytes < BATCH_PAGE_BYTES;
+    if (this.#groups.length === 0) this.#era = era;
+    const maxRows = this.#groupOf.length;
+    return (
+      this.#rows < maxRows && this.#groups.length < maxRows && era === this.#era && this.#pageBytes < BATCH_PAGE_BYTES
+    );
   }
 
   /** Adds the rows of a segment that the pass needs, until the batch is full. Returns the next row. */
-  addLogged(segment: Segment, from: number, end: number): number {
-    const { page, address, era, buffers, places } = segment;
+  addLogged({ page, address, buffers, places }: Segment, from: number, end: number): number {
     const pass = this.#pass;
-    let row = from;
-    while (row < end && this.hasRoomIn(era)) {
-      const buffer = buffers[row] as number;
-      const at = this.#table[FIELDS * buffer + POSITION] as number;
-      const place = places[row++] as number;
-      if (at < 0 || pass.isRead[at] === 0) continue;
-      const format = formatOf(this.#logged.formats, page, place);
-      const offset = format.offsetAt(page, bodyOf(place, format));
-      if (offset < pass.lowOf(at) || offset > pass.high) continue;
-      if (this.add(buffer, address + place, offset, false) && this.#shape !== NO_SHAPE)
-        row = this.#extend(segment, row, end);
-    }
-    return row;
-  }
-
-  /** Like `addLogged`, while the rows continue the last stretch. Most do, so this loop keeps its state in variables. */
-  #extend({ page, buffers, places }: Segment, from: number, end: number): number {
-    const pass = this.#pass;
-    const { isRead, high } = pass;
+    const { isRead, high, needsOnlyTimes } = pass;
     const { formats } = this.#logged;
-    const open = this.#open as ShapeStretch;
-    const { format } = open;
-    const body = bodyOf(0, format);
     const table = this.#table;
-    const shape = this.#shape;
-    const shift = this.#shift;
-    const ids = this.#ids;
-    const offsets = this.#offsets;
-    const taken = this.#places;
+    const newest = this.#newest;
+    const { ids, offsets, places: taken } = this.#added;
+    const groupOf = this.#groupOf;
+    // Each row may need a group, even if it is left out.
+    const last = Math.min(end, from + groupOf.length - Math.max(this.#rows, this.#groups.length));
     let count = this.#rows;
-    let row = from;
-    for (; row < end && count < ids.length; row++) {
-      const fields = FIELDS * ((buffers[row] as number) | 0);
-      const at = table[fields + POSITION] as number;
+    for (let row = from; row < last; row++) {
+      const buffer = (buffers[row] as number) | 0;
+      const at = table[FIELDS * buffer + POSITION] as number;
       if (at < 0 || isRead[at] === 0) continue;
       const place = places[row] as number;
-      if (
-        table[fields + SHAPE] !== shape ||
-        table[fields + SHIFT] !== shift ||
-        formatOf(formats, page, place) !== format
-      )
-        break;
-      const offset = format.offsetAt(page, place + body);
+      const number = formatNumberOf(page, place);
+      const format = formats[number] as RowFormat;
+      const offset = format.offsetAt(page, bodyOf(place, format));
       if (offset < pass.lowOf(at) || offset > high) continue;
+      let group = newest[number];
+      if (group === undefined || !this.#isKnownToFit(group, page, buffer))
+        group = this.#findGroup(buffer, address + place);
+      if (group.found === 0 && !needsOnlyTimes) continue;
+      group.rows++;
       ids[count] = at;
       offsets[count] = offset;
-      taken[count++] = place;
+      taken[count] = place;
+      groupOf[count++] = group.number;
     }
     this.#rows = count;
-    open.to = count;
-    return row;
+    return last;
   }
 
   /** Adds a row of a buffer, unless it has none of the device's series, or not all with `needsAll`. */
   add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
-    const at = this.#table[FIELDS * buffer + POSITION] as number;
-    const shape = this.#table[FIELDS * buffer + SHAPE] as number;
-    const shift = this.#table[FIELDS * buffer + SHIFT] as number;
     const page = pageOf(this.#logged.pages, address);
-    const format = formatOf(this.#logged.formats, page, startOf(address));
-    let open = this.#open;
-    const continues = shape !== NO_SHAPE && shape === this.#shape && shift === this.#shift;
-    if (!continues || open?.format !== format || open.page !== page || (needsAll && open.columns.includes(-1))) {
-      open = this.#stretchFor(
-        at,
-        page,
-        address,
-        format,
-        (this.#table[FIELDS * buffer + ROW_ID] as number) >>> 0,
-        needsAll,
-      );
-      if (open === undefined) return false;
-      this.#shape = shape;
-      this.#shift = shift;
-    }
+    let group = this.#newest[formatNumberOf(page, startOf(address))];
+    if (group === undefined || !this.#isKnownToFit(group, page, buffer)) group = this.#findGroup(buffer, address);
+    if (group.found === 0 || (needsAll && group.found < group.columns.length)) return false;
     const row = this.#rows++;
-    this.#ids[row] = at;
-    this.#offsets[row] = offset;
-    this.#places[row] = startOf(address);
-    open.to = row + 1;
+    group.rows++;
+    this.#added.ids[row] = this.#table[FIELDS * buffer + POSITION] as number;
+    this.#added.offsets[row] = offset;
+    this.#added.places[row] = startOf(address);
+    this.#groupOf[row] = group.number;
     return true;
   }
 
-  #stretchFor(
-    at: number,
-    page: DataView,
-    address: number,
-    format: RowFormat,
-    rowId: number,
-    needsAll: boolean,
-  ): ShapeStretch | undefined {
-    const { selection, needsOnlyTimes } = this.#pass;
-    const shape = selection.shapeAt(at);
-    const columns = needsOnlyTimes ? NO_COLUMNS : this.#columnsOf(at, address, format.columns.length, rowId);
-    if (!needsOnlyTimes && (columns.every((column) => column < 0) || (needsAll && columns.includes(-1))))
-      return undefined;
-    const open = this.#open;
-    const isAlike = open?.page === page && open.format === format && open.shape.series === shape.series;
-    if (isAlike && columns.every((column, i) => column === open.columns[i])) return open;
-    if (open?.page !== page && format.texts.length > 0) this.#pageBytes += page.byteLength;
-    this.#open = { page, format, columns, shape, to: this.#rows };
-    this.#stretches.push(this.#open);
-    return this.#open;
+  #isKnownToFit({ page, shape, shift }: RowGroup, rowPage: DataView, buffer: number): boolean {
+    const table = this.#table;
+    return (
+      page === rowPage &&
+      shape === table[FIELDS * buffer + SHAPE] &&
+      shift === table[FIELDS * buffer + SHIFT] &&
+      shape !== NO_SHAPE
+    );
   }
 
-  /** The column that each series of a device has in a row of this width, or -1. */
-  #columnsOf(at: number, address: number, width: number, rowId: number): number[] {
+  /** Looks up the series of a row, and returns a group that has them in the same columns. */
+  #findGroup(buffer: number, address: number): RowGroup {
+    const table = this.#table;
+    const at = table[FIELDS * buffer + POSITION] as number;
+    const page = pageOf(this.#logged.pages, address);
+    const formatNumber = formatNumberOf(page, startOf(address));
+    const format = this.#logged.formats[formatNumber] as RowFormat;
+    const { series, types } = this.#pass.selection.shapeAt(at);
+    const width = this.#pass.needsOnlyTimes ? 0 : series.length;
+    const known = this.#newest[formatNumber];
+    const previous = known?.page === page ? known : undefined;
+    const rowId = (table[FIELDS * buffer + ROW_ID] as number) >>> 0;
+    const found =
+      width === 0 ? 0 : this.#findColumns(at, address, format.columns.length, rowId, width, previous?.columns);
+    let group = previous;
+    for (let compared = 1; group !== undefined && !(group.series === series && this.#hasColumns(group)); compared++)
+      group = compared < COMPARED_GROUPS ? group.previous : undefined;
+    if (group === undefined) {
+      const number = this.#groups.length;
+      if (format.texts.length > 0 && this.#groups[number - 1]?.page !== page) this.#pageBytes += page.byteLength;
+      const columns = this.#columns.slice(0, width);
+      group = { page, format, columns, to: 0, series, types, number, previous, found, shape: 0, shift: 0, rows: 0 };
+      this.#groups.push(group);
+      this.#newest[formatNumber] = group;
+    }
+    group.shape = table[FIELDS * buffer + SHAPE] as number;
+    group.shift = table[FIELDS * buffer + SHIFT] as number;
+    return group;
+  }
+
+  #hasColumns({ columns }: RowGroup): boolean {
+    for (let i = 0; i < columns.length; i++) if (columns[i] !== this.#columns[i]) return false;
+    return true;
+  }
+
+  /** Fills `#columns` with the column that each of a device's series has in a row, or -1. Returns how many it has. */
+  #findColumns(
+    at: number,
+    address: number,
+    rowWidth: number,
+    rowId: number,
+    width: number,
+    guesses: readonly number[] | undefined,
+  ): number {
     const { selection } = this.#pass;
     const run = rowId === NO_ID ? this.#runOf(at, address) : address;
     const page = pageOf(this.#logged.pages, run);
     const start = startOf(run);
     const isListed = rowId === NO_ID && listsIds(page, start);
     const firstId = rowId === NO_ID ? seriesIdOf(page, start, 0) : rowId;
-    const columns: number[] = [];
-    for (let i = 0, { length } = selection.shapeAt(at).series, guess = 0; i < length; i++) {
+    let found = 0;
+    for (let i = 0, next = 0; i < width; i++) {
       const id = selection.seriesId(at, i);
-      const column = isListed ? findListed(page, start, width, id, guess) : id - firstId;
-      const isFound = id !== NO_ID && column >= 0 && column < width;
-      columns.push(isFound ? column : -1);
-      if (isFound) guess = column + 1;
+      const guess = guesses !== undefined && i < guesses.length ? (guesses[i] as number) : next;
+      const column = isListed ? listedColumnOf(page, start, rowWidth, id, guess) : id - firstId;
+      const isFound = id !== NO_ID && column >= 0 && column < rowWidth;
+      this.#columns[i] = isFound ? column | 0 : -1;
+      if (!isFound) continue;
+      found++;
+      next = column + 1;
     }
-    return columns;
+    return found;
   }
 
   /** Only the first row of a run names its series. The search ends at the device's previous row, if that was searched. */
   #runOf(at: number, address: number): number {
     const { pages } = this.#logged;
+    if (startsRun(pageOf(pages, address), startOf(address))) return address;
     this.#searched ??= new Float64Array(2 * this.#pass.isRead.length).fill(-1);
     const searched = this.#searched;
     let run = address;
@@ -243,49 +275,59 @@ export class RowBatcher {
   }
 
   *take(): Steps {
-    const stretches = this.#stretches;
-    const rows = this.#rows;
-    const series = stretches[0]?.shape.series;
-    if (stretches.some(({ shape }) => shape.series !== series))
-      for (const own of Map.groupBy(stretches.keys(), (i) => stretches[i]?.shape.series).values())
-        yield this.#batchOfSome(own);
-    else if (rows > 0)
-      yield this.#batchOf(
-        stretches,
-        this.#ids.subarray(0, rows),
-        this.#offsets.subarray(0, rows),
-        this.#places.subarray(0, rows),
-      );
-    this.#stretches = [];
-    this.#open = undefined;
+    const groups = this.#groups.filter(({ rows }) => rows > 0);
+    const lists = Array.from(Map.groupBy(groups, ({ series }) => series).values());
+    const arrays = this.#sort(lists);
+    let from = 0;
+    for (const own of lists) {
+      let rows = 0;
+      for (const group of own) {
+        rows += group.rows;
+        group.to = rows;
+      }
+      yield this.#batchOf(own, arrays, from, from + rows);
+      from += rows;
+    }
+    this.#newest.fill(undefined);
+    this.#groups = [];
     this.#rows = 0;
     this.#pageBytes = 0;
   }
 
-  /** Copies the rows of these stretches. */
-  #batchOfSome(numbers: readonly number[]): LazyScanBatch {
-    const all = this.#stretches;
-    const rows: number[] = [];
-    const stretches = numbers.map((number) => {
-      const { page, format, columns, shape, to } = all[number] as ShapeStretch;
-      for (let row = all[number - 1]?.to ?? 0; row < to; row++) rows.push(row);
-      return { page, format, columns, shape, to: rows.length };
-    });
-    const ids = new Uint32Array(rows.map((row) => this.#ids[row] as number));
-    const offsets = new Float64Array(rows.map((row) => this.#offsets[row] as number));
-    return this.#batchOf(stretches, ids, offsets, new Uint16Array(rows.map((row) => this.#places[row] as number)));
+  /** Returns the rows in the order of these groups. Those of a uniform fleet have it already. */
+  #sort(lists: readonly (readonly RowGroup[])[]): RowArrays {
+    const groupOf = this.#groupOf;
+    const count = this.#rows;
+    if (lists.length <= 1 && ascends(groupOf, count)) return this.#added;
+    const next = new Uint32Array(this.#groups.length);
+    let start = 0;
+    for (const own of lists)
+      for (const { number, rows } of own) {
+        next[number] = start;
+        start += rows;
+      }
+    this.#sorted ??= rowArrays(groupOf.length);
+    const { ids, offsets, places } = this.#sorted;
+    const added = this.#added;
+    for (let row = 0; row < count; row++) {
+      const to = (next[groupOf[row] as number] as number)++;
+      ids[to] = added.ids[row] as number;
+      offsets[to] = added.offsets[row] as number;
+      places[to] = added.places[row] as number;
+    }
+    return this.#sorted;
   }
 
   #batchOf(
-    stretches: readonly ShapeStretch[],
-    ids: Uint32Array,
-    offsets: Float64Array,
-    places: Uint16Array,
+    stretches: readonly RowGroup[],
+    { ids, offsets, places }: RowArrays,
+    from: number,
+    to: number,
   ): LazyScanBatch {
-    const count = ids.length;
-    const types = this.#pass.needsOnlyTimes ? [] : (stretches[0] as ShapeStretch).shape.types;
+    const count = to - from;
+    const types = this.#pass.needsOnlyTimes ? [] : (stretches[0] as RowGroup).types;
     const allocate = this.#pass.beginSource();
-    const all: RowList = { stretches, places };
+    const all: RowList = { stretches, places: places.subarray(from, to) };
     let taken: { readonly rows: Uint32Array; readonly list: RowList } | undefined;
     const read = (series: number, rows?: Uint32Array) => {
       const type = types[series] as (typeof types)[number];
@@ -293,15 +335,19 @@ export class RowBatcher {
       if (taken?.rows !== rows) taken = { rows, list: takeListed(all, rows) };
       return readListed(taken.list, series, type, pooledValues);
     };
-    const runs = { count, ids, from: RUN_STARTS.subarray(0, count), to: RUN_STARTS.subarray(1, count + 1) };
-    return new LazyScanBatch({ base: BigInt(this.#era) * ERA_SPAN, offsets }, types, read, runs);
+    const times = { base: BigInt(this.#era) * ERA_SPAN, offsets: offsets.subarray(from, to) };
+    return new LazyScanBatch(times, types, read, {
+      count,
+      ids: ids.subarray(from, to),
+      from: RUN_STARTS.subarray(0, count),
+      to: RUN_STARTS.subarray(1, count + 1),
+    });
   }
 }
 
-/** The column of a series in a row that lists its ids, or -1. The search begins at `guess`. */
-function findListed(page: DataView, at: number, width: number, id: number, guess: number): number {
-  for (let i = 0; i < width; i++) if (seriesIdOf(page, at, (guess + i) % width) === id) return (guess + i) % width;
-  return -1;
+function ascends(numbers: Uint16Array, count: number): boolean {
+  for (let i = 1; i < count; i++) if ((numbers[i] as number) < (numbers[i - 1] as number)) return false;
+  return true;
 }
 
 /** The buffered rows that a memtable had when the layer was created. */
@@ -348,7 +394,7 @@ export class LogLayer implements Layer {
       if (base + BigInt(segment.first) > to || base + BigInt(segment.last) < from) continue;
       const end = segment === segments.at(-1) ? lastRows : segment.rows;
       for (let row = 0; row < end; ) {
-        if (!batcher.hasRoomIn(segment.era)) yield* batcher.take();
+        while (!batcher.hasRoomIn(segment.era)) yield* batcher.take();
         pass.moveTo(base);
         row = batcher.addLogged(segment, row, end);
       }

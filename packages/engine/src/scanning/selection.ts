@@ -1,5 +1,6 @@
 /* The devices of a scan as flat arrays, so that a loop over a pack or over buffered rows touches no object of a device. */
 
+import { withRoom } from "@ringtide/common";
 import { type DataType, MIN_TIME, storedType } from "@ringtide/tsfile";
 import type { DevicesRequest, ScannedSeries } from "../scans.ts";
 import type { Deletion } from "../sources/source.ts";
@@ -9,6 +10,7 @@ import {
   type ReadableReplica,
   requiredOf,
   SeriesFinder,
+  seriesIdAt,
   storedTimesOf,
 } from "./device-queue.ts";
 
@@ -25,6 +27,7 @@ export interface Shape {
 const MAX_ID_SPREAD = 64;
 const DEVICES_PER_STEP = 4096;
 const NO_DELETIONS: readonly Deletion[] = [];
+const NO_IDS = new Uint32Array(0);
 
 /** The state of some devices at one moment, apart from their rows. Its arrays are indexed by a device's position in it. */
 export class Selection {
@@ -40,7 +43,10 @@ export class Selection {
   readonly floorOf: Uint32Array;
   /** If a request lists a device again, the next position with the same device, or -1. */
   nextListing: Int32Array | undefined;
-  readonly #listedIds = new Map<number, ArrayLike<number>>();
+  /** The series ids of the other devices, and where those of each begin. */
+  #listedIds: Uint32Array = NO_IDS;
+  #listedCount = 0;
+  readonly #listStarts: Uint32Array;
   readonly #deletions = new Map<number, readonly Deletion[]>();
   /** The first position of each device, plus 1: by its id minus `#minId`, or in the map if the ids are sparse. */
   readonly #dense: Uint32Array;
@@ -49,12 +55,13 @@ export class Selection {
 
   private constructor(deviceIds: Uint32Array) {
     const { length } = deviceIds;
-    const numbers = new Uint32Array(4 * length);
+    const numbers = new Uint32Array(5 * length);
     this.deviceIds = deviceIds;
     this.requested = numbers.subarray(0, length);
     this.shapeOf = numbers.subarray(length, 2 * length);
     this.firstIds = numbers.subarray(2 * length, 3 * length);
-    this.floorOf = numbers.subarray(3 * length);
+    this.floorOf = numbers.subarray(3 * length, 4 * length);
+    this.#listStarts = numbers.subarray(4 * length);
     const { min, max } = rangeOfIds(deviceIds);
     this.#minId = min;
     this.#sparse = max - min < MAX_ID_SPREAD * length ? undefined : new Map();
@@ -88,17 +95,21 @@ export class Selection {
     const { length } = selection.deviceIds;
     const finder = new SeriesFinder(schema);
     const numbers = new Map<readonly number[], number>();
+    const hasFloors = hidesRows(replica, request);
     for (let from = 0; from < length; from += DEVICES_PER_STEP) {
       if (from > 0) yield;
-      selection.#lookUp(replica, request, finder, numbers, from, Math.min(length, from + DEVICES_PER_STEP));
+      const to = Math.min(length, from + DEVICES_PER_STEP);
+      selection.#lookUp(replica, request, finder, numbers, from, to);
+      if (hasFloors) selection.#findFloors(replica, request, from, to);
     }
+    // An expired row may have arrived during a pause.
+    if (!hasFloors && hidesRows(replica, request)) selection.#findFloors(replica, request, 0, length);
     if (schema.version !== version) {
       const changed = schema.changedSince(version);
       if (changed === undefined) selection.#lookUp(replica, request, finder, numbers, 0, length);
       for (const id of schema.idsOf(changed ?? []))
         for (const at of selection.listingsOf(id)) selection.#lookUp(replica, request, finder, numbers, at, at + 1);
     }
-    selection.#addFloors(replica, request);
     for (const id of deletions.devices())
       for (const at of selection.listingsOf(id)) selection.#deletions.set(at, deletions.of(id));
     return selection;
@@ -122,23 +133,33 @@ export class Selection {
       const own = finder.positionsOf(id, series);
       if (own !== steps) {
         steps = own;
-        shape = numbers.get(own) ?? this.#addShape(series, own);
-        numbers.set(own, shape);
+        shape = numbers.get(own) ?? this.shapes.length;
+        if (shape === this.shapes.length) numbers.set(own, this.#addShape(series, own));
       }
       const firstId = table.firstSeriesIdOf(id);
       this.requested[at] = at;
       this.shapeOf[at] = shape;
       this.firstIds[at] = firstId;
-      if (firstId === NO_ID) this.#listedIds.set(at, finder.idsOf(id, series).slice(1));
+      if (firstId !== NO_ID) continue;
+      const device = table.device(id);
+      const start = this.#addList(at, own.length);
+      for (let i = 0; i < own.length; i++) this.#listedIds[start + i] = seriesIdAt(device, own[i] as number);
     }
   }
 
-  #addFloors(replica: ReadableReplica, { floors = [], range }: DevicesRequest): void {
-    const earliest = storedTimesOf(replica)?.from ?? MIN_TIME;
-    if (floors.every(({ from }) => from <= range.from || from <= earliest)) return;
-    const ttls = replica.state.schema.table.ttlClasses(floors);
-    for (const { from } of floors) this.floors.push(from);
-    for (let at = 0; at < this.floorOf.length; at++) this.floorOf[at] = ttls.of(this.deviceIds[at] as number) + 1;
+  /** Makes room for the ids of a device, and returns where they begin. */
+  #addList(at: number, length: number): number {
+    const start = this.#listedCount;
+    this.#listStarts[at] = start;
+    this.#listedCount += length;
+    this.#listedIds = withRoom(this.#listedIds, this.#listedCount);
+    return start;
+  }
+
+  #findFloors({ state }: ReadableReplica, { floors = [] }: DevicesRequest, from: number, to: number): void {
+    const ttls = state.schema.table.ttlClasses(floors);
+    if (from === 0) for (const floor of floors) this.floors.push(floor.from);
+    for (let at = from; at < to; at++) this.floorOf[at] = ttls.of(this.deviceIds[at] as number) + 1;
   }
 
   #addShape(series: readonly ScannedSeries[], steps: readonly number[]): number {
@@ -171,15 +192,14 @@ export class Selection {
     for (let i = 0; fits && i < steps.length; i++)
       fits = device.seriesId(i) === Math.max(NO_ID, firstId + (steps[i] as number));
     if (fits) this.firstIds[at] = firstId;
-    else
-      this.#listedIds.set(
-        at,
-        series.map((_, i) => device.seriesId(i)),
-      );
+    else {
+      const start = this.#addList(at, series.length);
+      for (let i = 0; i < series.length; i++) this.#listedIds[start + i] = device.seriesId(i);
+    }
     this.requested[at] = device.at;
     this.shapeOf[at] = shape;
-    if (device.from !== this.floors.at(-1)) this.floors.push(device.from);
-    this.floorOf[at] = this.floors.length - 1;
+    const floor = this.floors.lastIndexOf(device.from);
+    this.floorOf[at] = floor >= 0 ? floor : this.floors.push(device.from) - 1;
     if (device.deletions.length > 0) this.#deletions.set(at, device.deletions);
   }
 
@@ -203,7 +223,7 @@ export class Selection {
   /** `NO_ID` if the device lacks the series. */
   seriesId(at: number, series: number): number {
     const firstId = this.firstIds[at] as number;
-    if (firstId === NO_ID) return this.#listedIds.get(at)?.[series] as number;
+    if (firstId === NO_ID) return this.#listedIds[(this.#listStarts[at] as number) + series] as number;
     return Math.max(NO_ID, firstId + (this.shapeAt(at).steps[series] as number));
   }
 
@@ -225,6 +245,12 @@ export class Selection {
     device.from = floor > from ? floor : from;
     return device;
   }
+}
+
+/** False if no stored row in the range has expired. */
+function hidesRows(replica: ReadableReplica, { floors = [], range }: DevicesRequest): boolean {
+  const earliest = storedTimesOf(replica)?.from ?? MIN_TIME;
+  return floors.some(({ from }) => from > range.from && from > earliest);
 }
 
 /** Leaves out missing devices. If all are, `max` is below `min`. */
