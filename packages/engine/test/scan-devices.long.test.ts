@@ -42,12 +42,14 @@ async function fleet(devices: readonly string[], files: number, options: HostOpt
 
 describe("disk reads", () => {
   let reads = 0;
+  let readBytes = 0;
   const real = unsyncedDisk();
   const disk = wrapDisk(real, {
     open: async (path, mode) => {
       const file = await real.open(path, mode);
       const read: typeof file.read = (into, offset) => {
         reads++;
+        readBytes += into.length;
         return file.read(into, offset);
       };
       return wrapFile(file, { read });
@@ -103,6 +105,19 @@ describe("disk reads", () => {
     await scanned(host.engine, requestOf(devices, { range: { from: 0n, to: 1n } }));
     expect(reads).toBeGreaterThan(0);
     expect(reads).toBeLessThan(20);
+  });
+
+  it("do not repeat a directory that is not cached for each slice of a scan", async () => {
+    const devices = devicesOf(1100);
+    const { engine } = await fleet(devices, 1, { ...OWN_BLOCKS, disk, cacheBytes: 0 });
+    // A slice has fewer devices if they have many series.
+    const wide = [...S, ...range(0, 2000).map((at) => ({ measurement: `s${at}`, type: DataType.DOUBLE }))];
+    const bytesOf = async (series: typeof S): Promise<number> => {
+      readBytes = 0;
+      await scanned(engine, requestOf(devices, { seriesOf: () => series, needsBlock: () => false }));
+      return readBytes;
+    };
+    expect(await bytesOf(wide)).toBe(await bytesOf(S));
   });
 
   it.each([20, 300])("are two per needed pack for %i devices, and none when repeated", async (count) => {

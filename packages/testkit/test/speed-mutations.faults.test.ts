@@ -6,6 +6,7 @@ const MODEL = "packages/engine/test/history.model.test.ts";
 const LAST_ROWS = "packages/engine/test/last-rows.test.ts";
 const SOURCES = "packages/engine/test/scan-sources.test.ts";
 const BOUNDS = "packages/query/test/pack-bounds.test.ts";
+const FRAMES = "packages/tsfile/test/frames.test.ts";
 const ROW_BUFFER = "packages/query/test/row-buffer.test.ts";
 const NUMBERED = "packages/query/test/numbered-devices.long.test.ts";
 const MESSAGES = "packages/query/test/local-messages.test.ts";
@@ -25,6 +26,12 @@ it.each([
   ["log-ignores-a-deletion", SOURCES, "its deleted points"],
   ["scan-sees-later-rows", SOURCES, "after its start"],
   ["members-share-their-columns", SOURCES, "different series in one column"],
+  ["buffered-rows-share-their-columns", SOURCES, "leave out values"],
+  ["bounds-of-one-column", BOUNDS, "from all columns"],
+  ["bounds-hide-a-nan", BOUNDS, "a NaN beside"],
+  ["slices-read-the-directory-again", "packages/engine/test/scan-devices.long.test.ts", "for each slice"],
+  ["wide-values-unpacked-in-four-bytes", FRAMES, "each width"],
+  ["short-last-frame-read-as-full", FRAMES, "each width"],
   ["pack-ignores-the-ttl", SOURCES, "at the TTL"],
   ["batch-mixes-eras", SOURCES, "eras apart"],
   ["bounds-hide-a-zero", BOUNDS, "only seem equal"],

@@ -28,5 +28,9 @@ export async function entryPlaces(
       places.set(range.start, { start: range.start, length: range.length, crc: range.crc, deviceId });
     else if (known.deviceId !== deviceId) known.deviceId = undefined;
   }
-  return Array.from(places.values()).sort((a, b) => a.start - b.start);
+  const sorted: EntryPlace[] = [];
+  // Sorting plain numbers needs no callback.
+  for (const start of new Float64Array(places.keys()).sort())
+    if (sorted.push(places.get(start) as EntryPlace) % DEVICES_PER_STEP === 0) await pacer.pace();
+  return sorted;
 }

@@ -125,27 +125,6 @@ export class BufferedRows implements Source {
     return this.#batchOf(columns, true);
   }
 
-  /** The row at the time `last`. Undefined unless all rows have the same series, because it might then lack a column. */
-  lastRow(): BufferedRows | undefined {
-    const { index, seriesIds, base, last, types, pages, formats, latest, typesKey, columnBytes } = this.#state;
-    if (typesKey === undefined) return undefined;
-    return new BufferedRows({
-      index,
-      seriesIds,
-      rows: 1,
-      base,
-      first: last,
-      last,
-      types,
-      pages,
-      formats,
-      newest: latest,
-      latest,
-      typesKey,
-      columnBytes,
-    });
-  }
-
   /** All columns, with one row per time in ascending order. */
   toBatch(): ColumnBatch {
     return this.#batchOf(Array.from(this.seriesIds.keys()), false);

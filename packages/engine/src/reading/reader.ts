@@ -3,20 +3,23 @@ import { type Column, DataType, seriesTypeOf, type Value, valueAs, valueAt } fro
 import type { PieceRequest, ScannedSeries, SeriesPiece } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { type CapturedDevice, captureDevice, NO_ID, storedTimesOf } from "../scanning/device-queue.ts";
+import type { ScanTools } from "../scanning/file-layer.ts";
 import { isFleet } from "../scanning/fleet-scan.ts";
-import { lastOfDevices } from "../scanning/last-of-devices.ts";
+import { searchLastPoints } from "../scanning/last-of-devices.ts";
 import { readLastRows } from "../scanning/last-rows.ts";
-import { runSteps } from "../scanning/source-pass.ts";
+import { runSteps, type Steps } from "../scanning/source-pass.ts";
 import type { DevicesRequest, LastVisitor, ScanBatch, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "../scans.ts";
 import type { Wanted } from "../sources/source.ts";
 import type { ReadLimits } from "./eras.ts";
 import type { LastValues } from "./last.ts";
 import { seriesPieces } from "./pieces.ts";
-import { scan, scanTools } from "./scan.ts";
+import { forEachSlice, scan, scanTools } from "./scan.ts";
 import { ScanSplitter } from "./tasks/split.ts";
 
 /** The last points of up to this many devices are cached by device. Those of more would evict the indexes. */
 export const CACHED_LAST_DEVICES = 256;
+/** The size of a slice whose last points are searched together; see `forEachSlice`. */
+const LAST_LOOKUPS = 4096;
 
 export interface ReaderOptions extends ReadableReplica {
   readonly lastValues: LastValues;
@@ -84,15 +87,11 @@ export class Reader {
   /** Returns the positions of the devices that must be read one at a time. */
   async #lastOfMany(request: DevicesRequest, visitor: LastVisitor, pacer: Pacer): Promise<readonly number[]> {
     const options = this.#options;
-    let left: Uint32Array | undefined;
-    if (isFleet(options, request.devices.length)) {
-      const steps = readLastRows(options, request, visitor, scanTools(options.limits, pacer));
-      const batches = runSteps(steps, pacer, request.signal);
-      let next = await batches.next();
-      for (; next.done !== true; next = await batches.next()) visitRows(visitor, next.value as ScanBatch);
-      left = next.value;
-    }
-    return left?.length === 0 ? [] : lastOfDevices(options, request, visitor, pacer, left);
+    const tools = scanTools(options.limits, pacer);
+    const batches = runSteps(lastOfMany(options, request, visitor, tools), pacer, request.signal);
+    let next = await batches.next();
+    for (; next.done !== true; next = await batches.next()) visitRows(visitor, next.value as ScanBatch);
+    return next.value;
   }
 
   /** A device may expire while it is read, so a series that does not exist is empty. */
@@ -105,6 +104,24 @@ export class Reader {
     const snapshot = { deviceId: id, files: id === NO_ID ? [] : files(), inMemory, deletions };
     return seriesPieces(snapshot, wanted[0] as Wanted, request, limits, new Pacer(clock));
   }
+}
+
+/** Yields whole rows, and passes the points of the other devices to the visitor. Returns those that remain. */
+function* lastOfMany(
+  replica: ReadableReplica,
+  request: DevicesRequest,
+  visitor: LastVisitor,
+  tools: ScanTools,
+): Steps<readonly number[]> {
+  const withoutRow = isFleet(replica, request.devices.length)
+    ? yield* readLastRows(replica, request, visitor, tools)
+    : undefined;
+  const left: number[] = [];
+  if (withoutRow?.length === 0) return left;
+  yield* forEachSlice(replica, request, tools, withoutRow, LAST_LOOKUPS, function* (slice, files, own) {
+    left.push(...(yield* searchLastPoints(slice, files, request, visitor, own)));
+  });
+  return left;
 }
 
 /** Each run is one row, with a value for each series unless the visitor takes partial rows. */

@@ -11,6 +11,7 @@ import {
 } from "../scanning/device-queue.ts";
 import type { ScanTools } from "../scanning/file-layer.ts";
 import { isFleet, MergeMemory, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
+import { IndexLocations } from "../scanning/index-locations.ts";
 import { runSteps, type Steps, stepsOf } from "../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
@@ -62,7 +63,11 @@ function scanMany(
 }
 
 export function scanTools(limits: ReadLimits, pacer: Pacer): ScanTools {
-  return { pacer, scanAlone: (device, files, request) => scanOneDevice(device, files, request, limits, pacer) };
+  return {
+    pacer,
+    entriesOf: (file, deviceIds) => file.entriesOf(deviceIds, pacer),
+    scanAlone: (device, files, request) => scanOneDevice(device, files, request, limits, pacer),
+  };
 }
 
 function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: ScanTools): Steps {
@@ -76,21 +81,35 @@ function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: Sca
       ? yield* scanFleet(replica, request, tools)
       : undefined;
   if (left?.length === 0) return;
-  const queue = yield* waitFor(DeviceQueue.of(replica, request, tools.pacer, left));
   const memory = new MergeMemory();
-  while (!queue.isEmpty) {
-    const all = replica.files();
+  yield* forEachSlice(replica, request, tools, left, areLong ? 1 : SLICE_LOOKUPS, function* (slice, all, own) {
     const files = all.filter((file) => file.mayHaveTimes(range));
-    if (areLong) {
-      for (const device of queue.takeListings()) yield* stepsOf(tools.scanAlone(device, files, request));
-      continue;
-    }
+    if (areLong) for (const device of slice) yield* stepsOf(tools.scanAlone(device, files, request));
+    else yield* scanSlice(slice, files, request, own, memory);
+  });
+}
+
+/**
+ * Captures the devices at these positions of the request, or all, a slice at a time in the order of the files. `read` gets
+ * the files of the same moment, and tools that find the slice in them.
+ */
+export function* forEachSlice(
+  replica: ReadableReplica,
+  request: DevicesRequest,
+  tools: ScanTools,
+  positions: Uint32Array | undefined,
+  maxLookups: number,
+  read: (slice: readonly CapturedDevice[], files: readonly DataFile[], tools: ScanTools) => Steps,
+): Steps {
+  const queue = yield* waitFor(DeviceQueue.of(replica, request, tools.pacer, positions));
+  const locations = new IndexLocations(queue.deviceIds);
+  while (!queue.isEmpty) {
+    const files = replica.files();
+    locations.moveTo(queue.position, files.length);
+    const end = Math.min(locations.end, queue.position + SLICE_DEVICES);
     const slice: CapturedDevice[] = [];
     // The rows in memory fit these files only until a flush or a compaction ends.
-    for (
-      let lookups = 0, pausedAt = 0;
-      !queue.isEmpty && slice.length < SLICE_DEVICES && lookups < SLICE_LOOKUPS && replica.files() === all;
-    ) {
+    for (let lookups = 0, pausedAt = 0; queue.position < end && lookups < maxLookups && replica.files() === files; ) {
       do {
         const device = queue.take();
         slice.push(device);
@@ -100,6 +119,7 @@ function* stepsOfMany(replica: ReadableReplica, request: ScanRequest, tools: Sca
       pausedAt = lookups;
       yield;
     }
-    yield* scanSlice(slice, files, request, tools, memory);
+    const isOnlySlice = slice.length === queue.deviceIds.length;
+    yield* read(slice, files, isOnlySlice ? tools : { ...tools, entriesOf: locations.finderFor(slice, tools.pacer) });
   }
 }

@@ -53,7 +53,7 @@ export class BlockReader {
     this.#pass = pass;
     this.#file = file;
     this.#indexes = indexes;
-    this.#bodies = new RangeReads(pass.request);
+    this.#bodies = new RangeReads(file, pass.request);
   }
 
   /** The gaps count too: once they reach their limit, each further device would take a read of its own. */
@@ -71,7 +71,7 @@ export class BlockReader {
     }
     if (blocks === undefined) return false;
     for (const { action, bodyOffset, bodyBytes } of blocks)
-      if (action === "decode") this.#bodies.add(this.#file, bodyOffset, bodyBytes);
+      if (action === "decode") this.#bodies.add(bodyOffset, bodyBytes);
     if (blocks.length > 0) this.#plans.push({ at, entry, blocks });
     return true;
   }

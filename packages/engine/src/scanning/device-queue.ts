@@ -267,13 +267,6 @@ export class DeviceQueue {
     device.position = position;
     return captureState(this.#replica, this.#request, device, false);
   }
-
-  /** Captures the next device as often as the request lists it. */
-  takeListings(): CapturedDevice[] {
-    const listings = [this.take()];
-    while (this.repeatsDevice) listings.push(this.take());
-    return listings;
-  }
 }
 
 /** True if the device at this position exists, and is the same as the one before it. */

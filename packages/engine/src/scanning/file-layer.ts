@@ -13,11 +13,14 @@ import { isOutput, type Layer, type SourcePass, type Steps, stepsOf } from "./so
 export const MAX_INDEX_BYTES = 128 * 1024;
 /** The index entries that are read at a time. */
 const INDEX_BYTES = 2 * 1024 * 1024;
+const MAX_ENTRIES = 4096;
 const DEVICES_PER_STEP = 64;
 
 /** What the scans of a replica and those of a task have in common. */
 export interface ScanTools {
   readonly pacer: Pacer;
+  /** See `DataFile.entriesOf`. */
+  entriesOf(file: ScannedFile, deviceIds: Uint32Array): Promise<readonly EntryPlace[]>;
   /** See `scanOneDevice`. */
   scanAlone(device: CapturedDevice, files: readonly ScannedFile[], request: ScanRequest): AsyncGenerator<ScanOutput>;
 }
@@ -55,18 +58,19 @@ export class FileLayer implements Layer {
   *forEachEntry(pass: SourcePass, maxOwnBytes: number, use: (entries: LoadedEntries) => Steps): Steps {
     const { file } = this;
     const { selection, isRead } = pass;
-    const places = yield* waitFor(file.entriesOf(pass.deviceIds, this.#tools.pacer));
-    const indexes = new DeviceIndexes(pass.request);
+    const places = yield* waitFor(this.#tools.entriesOf(file, pass.deviceIds));
+    const indexes = new DeviceIndexes(file, pass.request);
     for (let next = 0; next < places.length; ) {
       const found: { readonly listings: readonly number[]; readonly entry: IndexEntry | undefined }[] = [];
       indexes.clear();
-      for (; next < places.length && indexes.sizeBytes < INDEX_BYTES; next++) {
+      const end = Math.min(places.length, next + MAX_ENTRIES);
+      for (; next < end && indexes.sizeBytes < INDEX_BYTES; next++) {
         const place = places[next] as EntryPlace;
         const { deviceId, length } = place;
         const listings = deviceId === undefined ? [] : selection.listingsOf(deviceId).filter((at) => isRead[at] === 1);
         if (deviceId !== undefined && listings.length === 0) continue;
         const isLarge = deviceId !== undefined && length > maxOwnBytes && file.cachedPack(place.start) === undefined;
-        found.push({ listings, entry: isLarge ? undefined : indexes.entryOf(file, place) });
+        found.push({ listings, entry: isLarge ? undefined : indexes.add(place) });
       }
       if (!indexes.isLoaded) yield indexes.load();
       const packs: Pack[] = [];
@@ -75,6 +79,7 @@ export class FileLayer implements Layer {
         if (entry?.pack !== undefined) packs.push(entry.pack);
         else for (const at of listings) own.push({ at, entry });
       yield* use({ indexes, packs, own });
+      yield;
     }
   }
 

@@ -1,7 +1,9 @@
 import type { Pacer } from "@ringtide/common";
 import type { IndexRanges, Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
-import { type CapturedDevice, isRepeated, NO_ID } from "./device-queue.ts";
+import { entryPlaces } from "../files/entry-places.ts";
+import { type CapturedDevice, isRepeated } from "./device-queue.ts";
+import type { ScanTools } from "./file-layer.ts";
 
 /** A window has about this many ranges over all files, of 12 bytes each. */
 const WINDOW_RANGES = 2 * 1024 * 1024;
@@ -37,32 +39,22 @@ export class IndexLocations {
     while (isRepeated(this.#deviceIds, this.#end)) this.#end++;
   }
 
-  has(file: DataFile): boolean {
-    return this.#ranges.has(file);
-  }
-
-  async load(files: readonly DataFile[], pacer: Pacer): Promise<void> {
-    const ids = this.#deviceIds.subarray(this.#start, this.#end);
-    for (const file of files) {
-      if (pacer.isDue) await pacer.pace();
-      if (!this.has(file)) this.#ranges.set(file, (await file.locate(ids)).rangesOf(ids));
-    }
-  }
-
-  /** Returns a function that finds a device's range in each of these loaded files. It reuses its result. */
-  inAll(files: readonly DataFile[]): (device: CapturedDevice) => readonly (Range | undefined)[] {
-    const all = files.map((file) => this.#ranges.get(file) as IndexRanges);
-    const found = all.map((): Range | undefined => undefined);
-    return ({ id, position }) => {
-      for (let i = 0; i < all.length; i++) found[i] = id === NO_ID ? undefined : all[i]?.at(position - this.#start);
-      return found;
-    };
-  }
-
-  /** The ranges of a loaded file. Undefined for a device that the file does not contain, or outside of the window. */
-  in(file: DataFile): (position: number) => Range | undefined {
-    const ranges = this.#ranges.get(file) as IndexRanges;
+  /** Returns a function that finds the range of the device at a position of the window, if the file contains it. */
+  async in(file: DataFile): Promise<(position: number) => Range | undefined> {
     const start = this.#start;
+    const ids = this.#deviceIds.subarray(start, this.#end);
+    const ranges = this.#ranges.get(file) ?? (await file.locate(ids)).rangesOf(ids);
+    this.#ranges.set(file, ranges);
     return (position) => ranges.at(position - start);
+  }
+
+  /** Returns a function like `DataFile.entriesOf`, for these devices of the window. */
+  finderFor(devices: readonly CapturedDevice[], pacer: Pacer): ScanTools["entriesOf"] {
+    const positions = new Map<number, number>();
+    for (const { id, position } of devices) positions.set(id, position);
+    return async (file, deviceIds) => {
+      const rangeAt = await this.in(file as DataFile);
+      return entryPlaces({ indexOf: (id) => rangeAt(positions.get(id) as number) }, deviceIds, pacer);
+    };
   }
 }

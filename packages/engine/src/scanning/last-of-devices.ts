@@ -1,13 +1,11 @@
-import type { Pacer } from "@ringtide/common";
+import { waitFor } from "@ringtide/common";
 import {
   type BlockCursor,
   type Column,
   type ColumnStatistics,
   computeStatistics,
   isBytesType,
-  MAX_TIME,
   type Pack,
-  type Range,
   storedType,
   type Value,
   valueAs,
@@ -19,19 +17,19 @@ import { textBytes } from "../files/file-blocks.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { PackLasts } from "../sources/pack-lasts.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../sources/source.ts";
-import { DeviceIndexes } from "./device-indexes.ts";
-import { type CapturedDevice, DeviceQueue, NO_ID, type ReadableReplica } from "./device-queue.ts";
-import { IndexLocations } from "./index-locations.ts";
+import { type CapturedDevice, NO_ID } from "./device-queue.ts";
+import type { LoadedEntries, ScanTools } from "./file-layer.ts";
+import { latestFirst, passToTheEnd } from "./last-rows.ts";
+import { type PackView, PackViews } from "./pack-reader.ts";
+import { Selection } from "./selection.ts";
+import type { Steps } from "./source-pass.ts";
 
-/** The series whose last points are searched together. */
-const RUN_SERIES = 4096;
-const RUN_INDEX_BYTES = 1024 * 1024;
-/** A run holds this much text. Further devices are skipped, and then reported one at a time. */
-const RUN_TEXT_BYTES = 8 * 1024 * 1024;
+/** A slice holds this much text. Further devices are skipped, and then reported one at a time. */
+const MAX_TEXT_BYTES = 8 * 1024 * 1024;
 /** A device with a larger index in one file is skipped, because `LastValues` caches its result. */
 const MAX_INDEX_BYTES = 32 * 1024;
 
-/** The latest points found so far for the series of a run. Arrays for each device would cost more than the search. */
+/** The latest points found so far for the series of a slice. Arrays for each device would cost more than the search. */
 class Points {
   readonly times: bigint[];
   readonly values: (Value | undefined)[];
@@ -49,14 +47,6 @@ class Points {
     this.values = new Array(series).fill(undefined);
     this.versions = new Int32Array(series).fill(-1);
     this.positions = new Float64Array(series);
-  }
-
-  /** No file that ends before this time can have a later point. */
-  get earliest(): bigint {
-    const { times } = this;
-    let earliest = MAX_TIME;
-    for (let at = 0; at < times.length; at++) if ((times[at] as bigint) < earliest) earliest = times[at] as bigint;
-    return earliest;
   }
 }
 
@@ -86,7 +76,7 @@ class Search {
     const points = this.#points;
     if (typeof value === "string") {
       const bytes = points.textBytes + textBytes(value) - textBytes(points.values[at]);
-      points.isFull ||= bytes > RUN_TEXT_BYTES;
+      points.isFull ||= bytes > MAX_TEXT_BYTES;
       if (this.givesUp()) return;
       points.textBytes = bytes;
     }
@@ -96,14 +86,14 @@ class Search {
     points.positions[at] = position;
   }
 
-  /** Skips a device with texts if the run has no room for them, so that they are not read in vain. */
+  /** Skips a device with texts if the slice has no room for them, so that they are not read in vain. */
   givesUp(): boolean {
     this.isSkipped ||= this.#points.isFull && this.device.series.some(({ type }) => isBytesType(storedType(type)));
     return this.isSkipped;
   }
 
   needs(maxTime: bigint, version: number): boolean {
-    if (this.isSkipped || this.device.id === NO_ID) return false;
+    if (this.givesUp() || this.device.id === NO_ID) return false;
     for (let i = 0; i < this.device.series.length; i++) if (this.isLater(i, maxTime, version)) return true;
     return false;
   }
@@ -135,58 +125,45 @@ class Search {
 }
 
 /**
- * Finds the last points of many devices: first in memory, then in the files from the latest back, until no file can
- * have a later point. It reads only indexes and packs. Returns the devices for which those are not enough.
+ * Finds the last points of a slice: first in memory, then in the files from the latest back, until no file can have a
+ * later point. It reads only indexes and packs. Returns the positions of the devices for which those are not enough.
  */
-export async function lastOfDevices(
-  replica: ReadableReplica,
+export function* searchLastPoints(
+  devices: readonly CapturedDevice[],
+  files: readonly DataFile[],
   request: DevicesRequest,
   visitor: LastVisitor,
-  pacer: Pacer,
-  positions: Uint32Array | undefined,
-): Promise<readonly number[]> {
+  tools: ScanTools,
+): Steps<readonly number[]> {
+  const points = new Points(
+    devices.reduce((count, { series }) => count + series.length, 0),
+    request.range.from,
+  );
+  let start = 0;
+  const searches = devices.map((device) => {
+    const search = new Search(device, points, start);
+    start += device.series.length;
+    searchMemory(search, files.length);
+    return search;
+  });
+  const pass = passToTheEnd(Selection.ofDevices(devices), request);
+  const views = new PackViews(pass);
+  for (const [version, layer] of latestFirst(files, tools)) {
+    yield;
+    const { maxTime } = layer;
+    for (const [at, search] of searches.entries()) pass.isRead[at] = Number(search.needs(maxTime, version));
+    if (!pass.isRead.includes(1)) break;
+    const file = files[version] as DataFile;
+    yield* layer.forEachEntry(pass, MAX_INDEX_BYTES, (entries) =>
+      searchEntries(searches, entries, views, file, version),
+    );
+  }
+  // All listings of a device are searched again together, so that they are in one state.
+  const incomplete = new Set(searches.filter((search) => !search.isComplete).map(({ device }) => device.id));
   const left: number[] = [];
-  const queue = await DeviceQueue.of(replica, request, pacer, positions);
-  const indexes = new DeviceIndexes(request);
-  const locations = new IndexLocations(queue.deviceIds);
-  while (!queue.isEmpty) {
-    if (pacer.isDue) await pacer.pace();
-    request.signal.throwIfAborted();
-    const files = replica.files();
-    locations.moveTo(queue.position, files.length);
-    const devices: CapturedDevice[] = [];
-    let series = 0;
-    while ((series + devices.length < RUN_SERIES && queue.position < locations.end) || queue.repeatsDevice) {
-      const device = queue.take();
-      devices.push(device);
-      series += device.series.length;
-    }
-    const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
-    const points = new Points(series, request.range.from);
-    let start = 0;
-    const run = devices.map((device) => {
-      const search = new Search(device, points, start);
-      start += device.series.length;
-      searchMemory(search, files.length);
-      return search;
-    });
-    let { earliest } = points;
-    for (const [version, file] of latestFirst) {
-      const { maxTime } = file;
-      if (maxTime < earliest) break;
-      if (pacer.isDue) await pacer.pace();
-      const open = run.filter((search) => search.needs(maxTime, version));
-      if (open.length === 0) continue;
-      if (!locations.has(file)) await locations.load([file], pacer);
-      await searchFile(open, file, locations.in(file), version, indexes, pacer);
-      ({ earliest } = points);
-    }
-    // All listings of a device are searched again together, so that they are in one state.
-    const incomplete = new Set(run.filter((search) => !search.isComplete).map(({ device }) => device.id));
-    for (const search of run) {
-      if (incomplete.has(search.device.id)) left.push(search.device.at);
-      else search.report(visitor);
-    }
+  for (const search of searches) {
+    if (incomplete.has(search.device.id)) left.push(search.device.at);
+    else search.report(visitor);
   }
   return left;
 }
@@ -224,79 +201,50 @@ function statisticsOfRows(source: Source, column: number): ColumnStatistics {
   return computeStatistics(columns[0] as Column, times);
 }
 
-async function searchFile(
+function* searchEntries(
   searches: readonly Search[],
+  { indexes, packs, own }: LoadedEntries,
+  views: PackViews,
   file: DataFile,
-  rangeOf: (position: number) => Range | undefined,
   version: number,
-  indexes: DeviceIndexes,
-  pacer: Pacer,
-): Promise<void> {
-  for (let next = 0; next < searches.length; ) {
-    const found: Search[] = [];
-    indexes.clear();
-    for (; next < searches.length && indexes.sizeBytes < RUN_INDEX_BYTES; next++) {
-      const search = searches[next] as Search;
-      const range = rangeOf(search.device.position);
-      if (range === undefined || search.givesUp()) continue;
-      // Only the entry of a pack is shared by two devices.
-      search.isSkipped =
-        range.length > MAX_INDEX_BYTES &&
-        !indexes.isShared(file, range) &&
-        rangeOf(searches[next + 1]?.device.position ?? -1)?.start !== range.start;
-      if (search.isSkipped) continue;
-      indexes.add(file, range);
-      found.push(search);
+): Steps {
+  try {
+    for (const { at, entry } of own) {
+      const search = searches[at] as Search;
+      if (entry === undefined) search.isSkipped = true;
+      else if (!search.givesUp()) searchBlocks(search, indexes.cursorAt(entry), version, file);
     }
-    await indexes.load();
-    const packs = new Map<Pack, number[]>();
-    for (let index = 0; index < found.length; index++) {
-      const pack = indexes.packOf(index);
-      if (pack !== undefined) {
-        if (packs.get(pack)?.push(index) === undefined) packs.set(pack, [index]);
-        continue;
+  } catch (error) {
+    throw file.failureOf(error);
+  }
+  for (const pack of packs) {
+    yield;
+    let lasts = file.cachedLasts(pack);
+    for (const view of views.of(pack))
+      for (let nth = 0; nth < view.members.count; nth++) {
+        const search = searches[view.members.ids[nth] as number] as Search;
+        if (search.givesUp() || searchMember(search, pack, lasts, view, nth, version, file)) continue;
+        lasts = yield* waitFor(file.loadLasts(pack, view.foundColumns(nth)));
+        searchMember(search, pack, lasts, view, nth, version, file);
       }
-      try {
-        searchBlocks(found[index] as Search, indexes.open(index), version, file);
-      } catch (error) {
-        throw file.failureOf(error);
-      }
-    }
-    for (const [pack, ofPack] of packs) {
-      if (pacer.isDue) await pacer.pace();
-      const guesses: number[] = [];
-      let lasts = file.cachedLasts(pack);
-      for (const index of ofPack) {
-        const search = found[index] as Search;
-        if (search.givesUp()) continue;
-        const member = indexes.memberOf(index, search.device.id);
-        if (searchMember(search, pack, lasts, member, guesses, version, file)) continue;
-        const columns = search.device.wanted.map(({ id }, i) => pack.columnOf(member, id, i));
-        lasts = await file.loadLasts(
-          pack,
-          columns.filter((column) => column >= 0),
-        );
-        searchMember(search, pack, lasts, member, guesses, version, file);
-      }
-    }
   }
 }
 
-/** `guesses` has the column of each series in the previous member, and is updated. False if `lasts` lacks a column. */
+/** Searches the nth member of a view. False if `lasts` lacks a column. */
 function searchMember(
   search: Search,
   pack: Pack,
   lasts: PackLasts,
-  member: number,
-  guesses: number[],
+  { members, columns }: PackView,
+  nth: number,
   version: number,
   { record }: DataFile,
 ): boolean {
   const { device } = search;
+  const member = members.from[nth] as number;
   const end = pack.base + BigInt(pack.lastTimes[member] as number);
   for (let i = 0; i < device.series.length; i++) {
-    const at = pack.columnOf(member, device.seriesId(i), guesses[i] ?? i);
-    guesses[i] = Math.max(0, at);
+    const at = columns[(members.to[nth] as number) + i] as number;
     if (at < 0 || !search.isLater(i, end, version)) continue;
     const known = lasts[at];
     if (known === undefined) return false;

@@ -12,6 +12,7 @@ import { positionsOf } from "./fleet-scan.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
 import { forEachPack, type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 import { Selection } from "./selection.ts";
 import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
 
@@ -35,18 +36,30 @@ export function* readLastRows(
   );
   if (selection.nextListing !== undefined || (needsSearch && rows === undefined)) return selection.requested;
   const search = new LatestRows(selection, request, takesPartialRows);
-  const files = replica.files().map((file) => new FileLayer(file, tools));
+  const files = latestFirst(replica.files(), tools);
   const memtables = [...replica.flushing(), replica.state.memtable];
   const memory = memtables.map((memtable, i) => search.searchMemory(memtable, files.length + i));
-  for (const [version, layer] of Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime))) {
+  for (const [version, layer] of files) {
     if (layer.maxTime < request.range.from || !search.selectEndingBy(layer.maxTime)) break;
     yield* layer.forEachEntry(search.pass, 0, (entries) => search.searchEntries(entries, version));
   }
   const versions = search.dropHidden();
   for (const [i, buffers] of memory.entries())
     if (versions.has(files.length + i)) yield* search.readMemory(buffers, files.length + i);
-  for (const [version, layer] of files.entries()) if (versions.has(version)) yield* search.readFile(layer, version);
+  for (const [version, layer] of files) if (versions.has(version)) yield* search.readFile(layer, version);
   return positionsOf(search.isLeft);
+}
+
+/** Returns the files with their versions, the one that ends latest first. Of those that end together, the newest is first. */
+export function latestFirst(files: readonly ScannedFile[], tools: ScanTools): (readonly [number, FileLayer])[] {
+  const layers = files.map((file, version) => [version, new FileLayer(file, tools)] as const);
+  return layers.reverse().sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
+}
+
+/** Returns a pass that ignores the end of the range, and reads no device yet. */
+export function passToTheEnd(selection: Selection, { devices, seriesOf, signal, range }: DevicesRequest): SourcePass {
+  const request = { devices, seriesOf, signal, range: { from: range.from, to: MAX_TIME } };
+  return new SourcePass(selection, request, new Uint8Array(selection.deviceIds.length));
 }
 
 /** The latest row of each device so far. A version is the position of a file, or a greater number for a memtable. */
@@ -66,12 +79,10 @@ class LatestRows {
 
   constructor(selection: Selection, request: DevicesRequest, takesPartialRows: boolean) {
     const { length } = selection.deviceIds;
-    const { devices, seriesOf, signal, range } = request;
-    const all = { devices, seriesOf, signal, range: { from: range.from, to: MAX_TIME } };
-    this.pass = new SourcePass(selection, all, new Uint8Array(length));
+    this.pass = passToTheEnd(selection, request);
     this.isLeft = new Uint8Array(length);
     this.#selection = selection;
-    this.#end = range.to;
+    this.#end = request.range.to;
     this.#views = new PackViews(this.pass);
     this.#eras = new Int16Array(length);
     this.#offsets = new Float64Array(length);

@@ -2,9 +2,8 @@ import { forEachConcurrently } from "@ringtide/common";
 import type { DevicesRequest } from "../scans.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
-/** One read of a file, and its position in the buffer. */
+/** One read of the file, and its position in the buffer. */
 interface Span {
-  readonly file: ScannedFile;
   readonly start: number;
   end: number;
   at: number;
@@ -19,19 +18,20 @@ export const CONCURRENT_READS = 4;
 /** Dashboards read the same few devices repeatedly. A larger scan would evict everything else from the cache. */
 const MAX_CACHED_DEVICES = 256;
 
-/** Collects byte ranges of data files, and reads them into one buffer. Nearby ranges of a file share a read. */
+/** Collects byte ranges of a data file, and reads them into one buffer. Nearby ranges share a read. */
 export class RangeReads {
+  readonly #file: ScannedFile;
   readonly #isCached: boolean;
   bytes = new Uint8Array(0);
   /** The size of the ranges, without the gaps between them. */
   wantedBytes = 0;
   #gapBytes = 0;
   readonly #spans: Span[] = [];
-  readonly #lastSpans = new Map<ScannedFile, Span>();
   readonly #spanOf: Span[] = [];
   readonly #starts: number[] = [];
 
-  constructor({ devices }: Pick<DevicesRequest, "devices">) {
+  constructor(file: ScannedFile, { devices }: Pick<DevicesRequest, "devices">) {
+    this.#file = file;
     this.#isCached = devices.length <= MAX_CACHED_DEVICES;
   }
 
@@ -40,17 +40,16 @@ export class RangeReads {
     return this.wantedBytes + this.#gapBytes;
   }
 
-  /** Returns the number of the range. Add the ranges of each file in ascending order, so that they can be combined. */
-  add(file: ScannedFile, start: number, length: number): number {
-    let span = this.#lastSpans.get(file);
+  /** Returns the number of the range. Add ranges in ascending order, so that they can be combined. */
+  add(start: number, length: number): number {
+    let span = this.#spans.at(-1);
     const gap = span === undefined ? -1 : start - span.end;
     if (span !== undefined && gap >= 0 && gap <= Math.min(MAX_GAP_BYTES, MAX_GAPS_BYTES - this.#gapBytes)) {
       span.end = start + length;
       this.#gapBytes += gap;
     } else {
-      span = { file, start, end: start + length, at: 0 };
+      span = { start, end: start + length, at: 0 };
       this.#spans.push(span);
-      this.#lastSpans.set(file, span);
     }
     this.wantedBytes += length;
     this.#starts.push(start);
@@ -65,9 +64,9 @@ export class RangeReads {
       sizeBytes += span.end - span.start;
     }
     if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
-    await forEachConcurrently(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) => {
+    await forEachConcurrently(this.#spans, CONCURRENT_READS, ({ start, end, at }) => {
       const into = this.bytes.subarray(at, at + end - start);
-      return this.#isCached ? file.readCached(start, into) : file.readInto(start, into);
+      return this.#isCached ? this.#file.readCached(start, into) : this.#file.readInto(start, into);
     });
   }
 
@@ -79,7 +78,6 @@ export class RangeReads {
 
   clear(): void {
     this.#spans.length = this.#spanOf.length = this.#starts.length = 0;
-    this.#lastSpans.clear();
     this.wantedBytes = this.#gapBytes = 0;
   }
 }

@@ -17,7 +17,6 @@ export interface ScannedFile
       | "blocksOf"
       | "cachedPack"
       | "packOf"
-      | "memberIn"
       | "withRows"
       | "withCachedRows"
     >,

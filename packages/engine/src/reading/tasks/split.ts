@@ -259,8 +259,11 @@ export class ScanSplitter {
       const all = replica.files();
       const files = all.filter((file) => file.mayHaveTimes(range));
       locations.moveTo(queue.position, files.length);
-      await locations.load(files, pacer);
-      const rangesOf = locations.inAll(files);
+      const inFiles: ((position: number) => Range | undefined)[] = [];
+      for (const file of files) {
+        if (pacer.isDue) await pacer.pace();
+        inFiles.push(await locations.in(file));
+      }
       const task = new TaskWriter(replica.limits, range, "file");
       for (const file of files) task.numberOf(file);
       const devices: number[] = [];
@@ -270,7 +273,7 @@ export class ScanSplitter {
         const memory = new MemoryRows();
         const step = takeStep(queue, Math.min(end, queue.position + DEVICES_PER_STEP), memory, range);
         for (const device of step) {
-          const ranges = rangesOf(device);
+          const ranges = inFiles.map((rangeAt) => rangeAt(device.position));
           if (isLarge(device, ranges)) large.push(device.at);
           else if (needsDevice?.(device.at) !== false) {
             devices.push(device.at);

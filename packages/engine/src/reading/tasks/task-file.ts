@@ -79,10 +79,6 @@ export class TaskFile implements ScannedFile, SourcePlace {
     return pack;
   }
 
-  memberIn(pack: Pack, deviceId: number, guess?: number): number {
-    return memberIn(pack, deviceId, this.path, guess);
-  }
-
   withCachedRows(): undefined {
     return undefined;
   }
@@ -108,7 +104,7 @@ export class TaskFile implements ScannedFile, SourcePlace {
       pack = this.packOf(bytes, range.start);
     }
     const holder = { index: record.index, path, place: this, withRows: this.withRows.bind(this) };
-    return memberBlocks(new PackMember(holder, pack, this.memberIn(pack, deviceId)));
+    return memberBlocks(new PackMember(holder, pack, memberIn(pack, deviceId, path)));
   }
 
   /** `bytes` are index entries that have passed their checksum. */
