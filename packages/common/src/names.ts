@@ -135,7 +135,6 @@ export const QUOTED_CHAR = String.raw`(?:[^"\\\n]|""|\\[\\n])`;
  */
 const NODE = String.raw`(?:[A-Za-z0-9_\-:@#$%&+/\u0080-\uffff]+|"${QUOTED_CHAR}+")`;
 const PATH = new RegExp(`^${NODE}(?:\\.${NODE})*$`, "u");
-const NODES = new RegExp(NODE, "gu");
 const ONE_NODE = new RegExp(`^${NODE}$`, "u");
 /** A node of a pattern may have wildcards. */
 const PATTERN_NODE = String.raw`(?:[A-Za-z0-9_\-:@#$%&+/*\u0080-\uffff]+|"${QUOTED_CHAR}+")`;
@@ -170,7 +169,7 @@ function tooDeep(path: string): RingtideError {
 export function splitPath(path: string): string[] {
   if (path.length > MAX_PATH_LENGTH) throw pathTooLongError(path);
   if (!PATH.test(path)) throw invalid(path);
-  const nodes = path.match(NODES) ?? [];
+  const nodes = nodesOf(path);
   if (nodes[0] !== "root") throw invalid(path);
   if (nodes.length > MAX_PATH_NODES) throw tooDeep(path);
   return nodes;
@@ -178,7 +177,7 @@ export function splitPath(path: string): string[] {
 
 const QUOTE = 34;
 
-/** Like `splitPath`, but faster, for a path that is known to be valid. */
+/** Splits a path that is known to be valid. */
 export function nodesOf(path: string): string[] {
   if (!path.includes('"')) return path.split(".");
   const nodes: string[] = [];
@@ -199,6 +198,11 @@ function endOfQuotes(path: string, start: number): number {
   let quote = path.indexOf('"', start + 1);
   while (quote >= 0 && path.charCodeAt(quote + 1) === QUOTE) quote = path.indexOf('"', quote + 2);
   return quote < 0 ? quote : quote + 1;
+}
+
+/** Returns the last node of a valid path. For a series, that is its measurement. */
+export function lastNodeOf(path: string): string {
+  return path.endsWith('"') ? (nodesOf(path).at(-1) as string) : path.slice(path.lastIndexOf(".") + 1);
 }
 
 /** Joins all nodes but the last. For a series, that is its device. */

@@ -1,4 +1,4 @@
-import { batchesByPath, PathPattern, splitSeries } from "@ringtide/common";
+import { batchesByPath, lastNodeOf, PathPattern, splitSeries } from "@ringtide/common";
 import { MIN_TIME, type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
@@ -19,10 +19,10 @@ export async function findNamedSeries(
 ): Promise<ReadonlyMap<string, NamedSeries>> {
   const found = new Map<string, NamedSeries>();
   for (const patterns of batchesByPath(paths, PATHS_AT_ONCE, (path) => path)) {
-    const groups = cluster.groupsOf(patterns.map((path) => new PathPattern(splitSeries(path).device)));
+    const devices = patterns.map((path) => splitSeries(path).device);
+    const groups = cluster.groupsOf(Array.from(new Set(devices), (device) => new PathPattern(device)));
     for (const one of await Catalog.ask(cluster, options, (catalog) => catalog.series(patterns, { groups })))
-      for (const path of one.patterns.flatMap((at) => patterns[at] ?? []))
-        if (splitSeries(path).device === one.device) found.set(path, stored(one));
+      for (const at of one.patterns) if (devices[at] === one.device) found.set(patterns[at] as string, stored(one));
   }
   return found;
 }
@@ -63,5 +63,5 @@ export async function findMatchingPatterns(
 }
 
 function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {
-  return { path, measurement: splitSeries(path).measurement, ...typedAs(type) };
+  return { path, measurement: lastNodeOf(path), ...typedAs(type) };
 }

@@ -1,4 +1,4 @@
-import { PathPattern, splitPath } from "@ringtide/common";
+import { nodesOf, PathPattern, splitPath } from "@ringtide/common";
 import {
   areInOneEra,
   type Column,
@@ -122,7 +122,7 @@ async function* inOrderOf(
 export function expectedOrder(paths: Column, ids: Column, source: Source, inOrder: SeriesOrder): Uint32Array {
   const numbers = valuesIn(ids);
   const series = valuesIn(paths).map((path, row) => {
-    return { path: String(path), row, nodes: splitPath(String(path)), number: Number(numbers[row]) };
+    return { path: String(path), row, nodes: nodesOf(String(path)), number: Number(numbers[row]) };
   });
   const patterns = source.items.flatMap((item) =>
     item.patterns.map((at) => new PathPattern(source.patterns[at] ?? "root")),
