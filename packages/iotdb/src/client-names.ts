@@ -1,6 +1,6 @@
 import type { ResultSet } from "@ringtide/query";
 import { type Statement, type Syntax, spelledName, spellingsIn } from "@ringtide/sql";
-import { type Column, type ColumnBatch, columnFromValues, DataType, valuesIn } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnFromValues, DataType, type Value, valuesIn } from "@ringtide/tsfile";
 
 /** Matches the columns whose cells contain paths or names, in every release. */
 const PATH_COLUMNS = /^(?:time ?series|devices?|storage group|database|child ?(?:paths|nodes)|paths|column)$/i;
@@ -36,11 +36,18 @@ export class ClientNames {
 
   inCells(batch: ColumnBatch): ColumnBatch {
     if (this.#pathColumns.length === 0) return batch;
-    const spelled = (column: Column, i: number) => {
-      if (!this.#pathColumns.includes(i)) return column;
-      const names = valuesIn(column).map((name) => (typeof name === "string" ? this.#spell(name) : name));
-      return columnFromValues(DataType.TEXT, names);
-    };
-    return { rows: batch.rows, times: batch.times, columns: batch.columns.map(spelled) };
+    const columns = batch.columns.map((column, i) => (this.#pathColumns.includes(i) ? this.#spellAll(column) : column));
+    return { rows: batch.rows, times: batch.times, columns };
+  }
+
+  #spellAll(column: Column): Column {
+    const names = valuesIn(column);
+    let spelled: Value | null = null;
+    const all = names.map((name, row) => {
+      // The rows of a device are adjacent.
+      if (name !== names[row - 1]) spelled = typeof name === "string" ? this.#spell(name) : name;
+      return spelled;
+    });
+    return all.every((name, row) => name === names[row]) ? column : columnFromValues(DataType.TEXT, all);
   }
 }

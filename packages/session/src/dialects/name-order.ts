@@ -1,4 +1,4 @@
-import { splitPath } from "@ringtide/common";
+import { lastNodeOf, nodesOf } from "@ringtide/common";
 import type { SeriesOrder, TagValues } from "@ringtide/query";
 
 /** A Java HashMap starts with this many buckets, and doubles when it is three quarters full. */
@@ -10,29 +10,55 @@ const FULL = 0.75;
  * the columns of `SELECT *` by position.
  */
 export const inOrderOfNames: SeriesOrder = (series) => {
+  const tree = new NameTree<(typeof series)[number]>();
   // Names in the same bucket keep their creation order.
-  const created = series.toSorted((a, b) => (a.number ?? 0) - (b.number ?? 0));
-  return ordered(
-    created.map((one) => ({ one, nodes: splitPath(one.path) })),
-    0,
-  );
+  for (const one of series.toSorted((a, b) => (a.number ?? 0) - (b.number ?? 0))) tree.add(one.path, one);
+  return tree.inOrder();
 };
 
-function ordered<T>(entries: readonly { readonly one: T; readonly nodes: readonly string[] }[], depth: number): T[] {
-  if (entries.length < 2) return entries.map(({ one }) => one);
-  const children = new Map<string, (typeof entries)[number][]>();
-  const found: T[] = [];
-  for (const entry of entries) {
-    const node = entry.nodes[depth];
-    const siblings = node === undefined ? undefined : children.get(node);
-    if (node === undefined) found.push(entry.one);
-    else if (siblings === undefined) children.set(node, [entry]);
-    else siblings.push(entry);
+interface NameNode<T> {
+  readonly values: T[];
+  children: Map<string, NameNode<T>> | undefined;
+}
+
+/** Values by path, with the children of each node in the order of their addition. */
+class NameTree<T> {
+  readonly #top: NameNode<T> = { values: [], children: undefined };
+  /** Spares the series of a device the way from the top. */
+  readonly #devices = new Map<string, NameNode<T>>();
+
+  add(path: string, value: T): void {
+    const measurement = lastNodeOf(path);
+    const devicePath = path.slice(0, -measurement.length - 1);
+    let device = this.#devices.get(devicePath);
+    if (device === undefined) {
+      device = nodesOf(devicePath).reduce(childOf, this.#top);
+      this.#devices.set(devicePath, device);
+    }
+    childOf(device, measurement).values.push(value);
   }
-  // A node's table grows as soon as it reaches the threshold; other tables grow with the next entry.
-  for (const [, below] of inTable([...children], ([name]) => hashOf(name), children.size + 1))
-    found.push(...ordered(below, depth + 1));
-  return found;
+
+  inOrder(): T[] {
+    const found: T[] = [];
+    const visit = ({ values, children }: NameNode<T>): void => {
+      found.push(...values);
+      if (children === undefined) return;
+      // A node's table grows as soon as it reaches the threshold; other tables grow with the next entry.
+      for (const [, child] of inTable([...children], ([name]) => hashOf(name), children.size + 1)) visit(child);
+    };
+    visit(this.#top);
+    return found;
+  }
+}
+
+function childOf<T>(parent: NameNode<T>, name: string): NameNode<T> {
+  parent.children ??= new Map();
+  let child = parent.children.get(name);
+  if (child === undefined) {
+    child = { values: [], children: undefined };
+    parent.children.set(name, child);
+  }
+  return child;
 }
 
 /** Sorts tags and similar pairs in the order in which IoTDB shows them. */
@@ -50,7 +76,8 @@ export function inOrderOfTags<Group extends { readonly values: TagValues }>(
 }
 
 /** Sorts entries by their bucket in a Java HashMap that is sized for `size` entries. */
-function inTable<T>(entries: readonly T[], hashOfEntry: (entry: T) => number, size = entries.length): T[] {
+function inTable<T>(entries: readonly T[], hashOfEntry: (entry: T) => number, size = entries.length): readonly T[] {
+  if (entries.length < 2) return entries;
   let places = FIRST_PLACES;
   while (size > places * FULL) places *= 2;
   const placed = entries.map((entry) => {

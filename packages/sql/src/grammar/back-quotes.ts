@@ -74,7 +74,7 @@ const CONSTANT_OR_SIGN = /^(?:-?\d+(?:\.\d*)?(?:e[-+]?\d+)?|[-+/%&])$/i;
  * comes from `spellingsIn`, because clients look up a column by the name that they wrote.
  */
 export function spelledName(name: string, syntax: Syntax, spellings?: ReadonlyMap<string, string>): string {
-  if (!syntax.hasBackQuotes) return name;
+  if (!syntax.hasBackQuotes || !(syntax.quotesSigns || name.includes('"'))) return name;
   const isComputed = /[ ,]/.test(name);
   return name.replaceAll(PARTS, (part, minus: string | undefined, path: string | undefined) => {
     if (path === undefined || (isComputed && CONSTANT_OR_SIGN.test(path))) return part;
