@@ -75,6 +75,26 @@ it.each(LOAD_NAMES)("consumption equals increase unless it lists a defect: %s", 
   expect(unlisted(counters).length).toBeGreaterThan(COUNTERS / 2);
 });
 
+it.each([1, 10, 180, 720])("a rain gauge that is read every %i minutes keeps each day's rain", async (interval) => {
+  const times = Array.from({ length: (3 * 1440) / interval }, (_, at) => at * interval);
+  const showerStarts = [30, 600];
+  const counters = [1, 20, 120].flatMap((minutes) =>
+    showerStarts.flatMap((first) =>
+      showerStarts.map((later) => ({
+        kind: `showers of ${minutes} minutes, at minute ${first} and then ${later}`,
+        times,
+        values: times.map((time) => {
+          const day = Math.floor(time / 1440);
+          const share = Math.min(1, Math.max(0, ((time % 1440) - (day === 0 ? first : later)) / minutes));
+          return Math.floor(share * ([15, 21, 2][day] as number)) / 5;
+        }),
+      })),
+    ),
+  );
+  const rows = (await select("consumption(x)", counters)).map((row) => [...row, 7.6]);
+  expect(differences(counters, rows)).toEqual([]);
+});
+
 it.each(ERROR_NAMES)("errors that end cancel out on counters without resets: %s", async (error) => {
   const dice = new Dice(SEED);
   const counters = Array.from({ length: COUNTERS }, () => counterWithErrors(dice, error, samplingInterval(dice), 1000));
@@ -89,6 +109,19 @@ it("a digit that is misread by +1 for 12 readings cancels out, even on a new met
       kind: `from ${start}, at reading ${first}`,
       times,
       values: times.map((at) => start + at / 40 + Number(at >= first && at < first + 12)),
+    })),
+  );
+  expect(differences(counters, await select("consumption(x), last_value(x) - first_value(x)", counters))).toEqual([]);
+});
+
+it("a reading that loses its last digits cancels out, even if it is as small as a step", async () => {
+  const times = Array.from({ length: 41 }, (_, at) => at);
+  const errors = [[0.01], [0.01, 0.01], [0.001, 1000], [0.01, 1000, 1000], [1000, 0.01]];
+  const counters = [50, 130, 300].flatMap((ageInSteps) =>
+    errors.map((factors) => ({
+      kind: `after ${ageInSteps} steps, times ${factors}`,
+      times,
+      values: times.map((at) => (ageInSteps + 40 + at) * (factors[at - 20] ?? 1)),
     })),
   );
   expect(differences(counters, await select("consumption(x), last_value(x) - first_value(x)", counters))).toEqual([]);

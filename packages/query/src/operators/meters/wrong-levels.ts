@@ -1,7 +1,7 @@
 /*
  * Finds the spikes and dips of a meter. Both contain a fall, so readings that never fall are never ignored.
  *
- * A stretch of levels is a suspect if it is abrupt beside the usual steps nearby, and does not count up from 0. It is
+ * A stretch of levels is a suspect if it is abrupt beside the usual steps nearby, and far more so if it may be a reset. It is
  * wrong if it is also abrupt beside the largest step nearby that belongs to no suspect. Frequent defects therefore cannot
  * hide each other, and a burst on a daily counter is accepted if the counter has made a similar one.
  *
@@ -228,19 +228,24 @@ export class WrongLevels {
     if (lowest === before || isRounding(before, lowest)) return certain;
     const isDeep = isFarApart(lowest, before);
     if (isDeep && to - from > MAX_SPIKE_LEVELS && UNUSUAL * rise < before - lowest) return undefined;
-    const excuse = (isDeep ? rise : lowest) / UNUSUAL;
     const usual = this.#usualStep(from, to, DIP, ticks);
-    if (usual >= excuse || this.#countsFromZero(from, to, usual)) return undefined;
+    // If the fall may be a reset, the low readings must hardly count, and one large step must restore the reading.
+    const mayBeReset = this.#countsFromZero(from, to, usual);
+    const isRestored = UNUSUAL * (before - lowest - rise) <= usual && isClose(before, this.#values[to] as number);
+    if (mayBeReset && !isRestored) return undefined;
+    const excuse = (isDeep ? rise : lowest) / (mayBeReset ? IMPLAUSIBLE : UNUSUAL);
+    if (usual >= excuse) return undefined;
     return isClose(lowest, before) ? certain : { defect: DIP, from, to, excuse, ticks };
   }
 
-  /** Without other steps, the one across the suspect shows how the meter counts. */
+  /** The step across the suspect shows how the meter counts if there is no other, or a long level hides the earlier ones. */
   #usualStep(from: number, to: number, minMark: number, ticks: number): number {
     const usual = this.#nearby.usual(from, to, minMark, ticks);
-    if (this.#nearby.count > 0) return usual;
     const before = this.#values[from] as number;
+    const across = (this.#values[to] as number) - before;
+    if (this.#nearby.count > 0) return this.#levels.isLong(from) ? Math.max(usual, across) : usual;
     // A counter that has only reached 1, such as one for parts or showers, may do so in one step.
-    return before <= 1 ? 1 : (this.#values[to] as number) - before;
+    return before <= 1 ? 1 : across;
   }
 
   /** True if the first positive reading below the level `from` is small, or else that level itself. */

@@ -31,7 +31,11 @@ export function hasAmbiguousReset(readings: readonly number[]): boolean {
     const steps = Float64Array.from(risesAround(stretch, count), stepTo).sort();
     const usual = steps[(steps.length - 1) >> 1] ?? 0;
     const isShortSpike = valueAt(stretch.from + 1) > valueAt(stretch.from) && stretch.to - stretch.from <= 4;
-    return Math.min(stretch.step, stretch.restart) > 3 * usual || (isShortSpike && stretch.step > 30 * usual);
+    const before = valueAt(stretch.from);
+    const counted = Math.abs(before - valueAt(stretch.from + 1) - stretch.step);
+    const isRestored = 3 * counted <= usual && valueAt(stretch.to) <= 1.05 * before;
+    if ((isShortSpike || isRestored) && stretch.step > 30 * usual) return true;
+    return Math.min(stretch.step, stretch.restart) > 3 * usual;
   };
   const suspects = peaks
     .flatMap((peak) => [dropAt(valueAt, peak), ...dipAfter(valueAt, peak), ...spikesUntil(valueAt, peak)])
