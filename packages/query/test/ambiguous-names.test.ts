@@ -97,6 +97,7 @@ describe("operators without spaces", () => {
     "SELECT a FROM root.x.d WHERE root.x.d.a~-~root.x.e.b < 0",
     "SELECT a FROM root.x.d WHERE root.x.site:n.pump-1.a~*~2 > a",
     "SELECT d.a~-~e.a FROM root.x",
+    "SELECT *.a~/~*.b, *.temp~-~*.kw FROM root.x WHERE *.a~/~*.kw > 0",
     "SELECT a~-~b FROM root.x.* ALIGN BY DEVICE",
     "SELECT a~-~root.x.e.b FROM root.x.d ALIGN BY DEVICE",
     "SELECT avg(a~*~b), max(kw/h~*~2) FROM root.x.** ALIGN BY TAGS(site)",
@@ -174,6 +175,15 @@ describe("operators without spaces", () => {
     expect(await errorOf("SELECT tmp*1.8 FROM root.x.d ALIGN BY DEVICE")).toContain(
       "nothing is named tmp*1.8, and there is no tmp to calculate tmp * 1.8\n",
     );
+  });
+
+  it.each(["temp*1.8+32", "a, temp*kw", "level*2"])("are refused in SELECT LAST %s", async (items) => {
+    expect(await errorOf(`SELECT LAST ${items} FROM root.x.*`)).toContain("SELECT LAST takes series, not expressions");
+  });
+
+  it("leave SELECT LAST its wildcards", async () => {
+    const { rows } = await cluster.rows("SELECT LAST t*p, k*w FROM root.x.e");
+    expect(rows.map(({ values }) => values[0])).toEqual(["root.x.e.kw", "root.x.e.temp"]);
   });
 
   it("cost requests only in statements that have them", async () => {

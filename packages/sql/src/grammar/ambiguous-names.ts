@@ -113,6 +113,7 @@ class NameFinder {
   readonly #quoted: QuotedName[] = [];
   #use: AmbiguousNames["use"] = "query";
   #isAlert = false;
+  #isLast = false;
 
   constructor(sql: string, tokens: readonly IToken[]) {
     this.#sql = sql;
@@ -141,15 +142,13 @@ class NameFinder {
     this.#isAlert = isStored && types.slice(0, 4).includes(K.ALERT);
     if (this.#isAlert) return this.#enter("from", types.indexOf(RootPath));
     const verb = types.findIndex((type) => type === K.SELECT || type === K.DELETE);
-    if (types[verb] === K.SELECT) return this.#selectsLast(verb + 1) ? undefined : this.#enter("items", verb + 1);
+    if (types[verb] === K.SELECT) {
+      this.#isLast = this.#typeAt(verb + 1) === K.LAST && isValue(this.#tokens[verb + 2]);
+      return this.#enter("items", verb + (this.#isLast ? 2 : 1));
+    }
     if (verb < 0 || types[verb + 1] !== K.FROM) return undefined;
     this.#use = "deletion";
     return this.#enter("from", verb + 2);
-  }
-
-  /** SELECT LAST takes no expressions. */
-  #selectsLast(at: number): boolean {
-    return this.#typeAt(at) === K.LAST && isValue(this.#tokens[at + 1]);
   }
 
   #enter(clause: OpenScope["clause"], at: number): number | undefined {
@@ -239,11 +238,14 @@ class NameFinder {
     if (clause === "later" && type !== SuffixPath) this.#scopeOf(open).series.push(token.image);
     const place = placeOf(token);
     const text = this.#sql.slice(place.offset, place.offset + place.length);
+    // SELECT LAST takes no expressions, so only a product needs a lookup: as a wildcard, it would succeed without rows.
+    if (this.#isLast && (type === DoubleQuoted || !text.includes("*"))) return;
     if (type === DoubleQuoted) {
       if (text.startsWith('"')) this.#quoted.push({ place, scope, clause, text: nameIn(token) });
       return;
     }
-    const signed = /[-+*/%]/.test(text) ? signedTextOf(text, this.#tokens[at - 1], this.#tokens[at + 1]) : undefined;
+    const previous = at === open.item ? undefined : this.#tokens[at - 1];
+    const signed = /[-+*/%]/.test(text) ? signedTextOf(text, previous, this.#tokens[at + 1]) : undefined;
     if (signed !== undefined) this.#signed.push({ ...signed, place, scope, clause });
   }
 

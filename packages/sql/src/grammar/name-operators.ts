@@ -34,7 +34,7 @@ const WILDCARD_COST = 1e5;
 const MISSING_COST = 1e10;
 
 /** Matches a sign, or skips what contains none: quoted names, `--` and `**`. No operator precedes a dot, or follows one that does not end a number. */
-const SIGNS = /"(?:[^"]|"")*"|`[^`]*`|-{2,}|\/\*|\*{2,}|((?<=[^.]|(?:^|[-+*/%])\d+\.)[-+*/%](?!\.(?!\d)))/g;
+const SIGNS = /"(?:[^"]|"")*"|`[^`]*`|-{2,}|\/\*(?!\.\D)|\*{2,}|((?<=[^.]|(?:^|[-+*/%])\d+\.)[-+*/%](?!\.(?!\d)))/g;
 const CONSTANT_WORD = /^(?:time|timestamp|__endTime|true|false|nan|null)$/i;
 
 /** Returns the offsets of the characters of a path that could be operators. */
