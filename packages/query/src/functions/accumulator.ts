@@ -138,10 +138,16 @@ export class InputAccumulators {
     this.hold = hold;
   }
 
+  /** Returns the accumulator with this key, if an earlier function has created it. */
+  find<T extends Accumulator>(key: string): T | undefined {
+    const at = this.#keys.indexOf(key);
+    return at < 0 ? undefined : (this.all[at] as T);
+  }
+
   /** Returns the accumulator with this key, and creates it for the first function that needs it. */
   shared<T extends Accumulator>(key: string, create: () => T): T {
-    const at = this.#keys.indexOf(key);
-    if (at >= 0) return this.all[at] as T;
+    const known = this.find<T>(key);
+    if (known !== undefined) return known;
     const accumulator = create();
     this.#keys.push(key);
     this.all.push(accumulator);

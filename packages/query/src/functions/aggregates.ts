@@ -221,8 +221,8 @@ export function isRankedByRows(type: SeriesType): boolean {
 }
 
 function count(input: InputAccumulators): Finish {
-  const counts = input.shared("count", () => new Count());
-  return (cells, type) => counts.finish(cells, type);
+  const counts = input.find<Sum>("sum") ?? input.shared("count", () => new Count());
+  return (cells, type) => counts.counts(cells, type);
 }
 
 function mergeCounts(sources: readonly PartialColumn[], rows: Uint32Array, type: SeriesType): Column {
@@ -231,14 +231,13 @@ function mergeCounts(sources: readonly PartialColumn[], rows: Uint32Array, type:
   const counts = new Count();
   counts.resize(rows.length);
   for (const { values, targets = rows } of sources) counts.addPartials(values, targets);
-  return counts.finish(rows, type);
+  return counts.counts(rows, type);
 }
 
 function sum(result: "sum" | "mean"): Accumulate {
   return (input) => {
-    const counts = input.shared("count", () => new Count());
     const sums = input.shared("sum", () => new Sum());
-    return (cells) => sums.finish(cells, counts, result);
+    return (cells) => sums.finish(cells, result);
   };
 }
 

@@ -78,20 +78,32 @@ function sumValues(values: Float64Array, present: Uint8Array | undefined, from: 
 /** Saves the separate pass that converts INT64 values. */
 function sumIntegers(halves: Int32Array, from: number, to: number): number {
   let sum = 0;
-  let row = from;
-  // Values from 0 to 2^19 need no conversion, and `SUMMED_ROWS` of them cannot overflow.
-  for (; row < to; row++) {
-    const low = halves[2 * row] as number;
-    if (((low >>> 19) | (halves[2 * row + 1] as number)) !== 0) break;
+  let lowBits = 0;
+  let highBits = 0;
+  for (let word = from << 1, end = to << 1; word < end; word += 2) {
+    const low = halves[word] as number;
+    lowBits |= low;
+    highBits |= halves[word + 1] as number;
     sum = (sum + low) | 0;
   }
-  return row === to ? sum : sumLargeIntegers(halves, row, to, sum);
+  // Values from 0 to 2^19 need no conversion, and `SUMMED_ROWS` of them cannot overflow.
+  return ((lowBits >>> 19) | highBits) === 0 ? sum : sumLargeIntegers(halves, from, to);
 }
 
-function sumLargeIntegers(halves: Int32Array, from: number, to: number, before: number): number {
-  let sum = before;
+function sumLargeIntegers(halves: Int32Array, from: number, to: number): number {
+  let sum = 0;
   for (let row = from; row < to; row++) sum += roundedAt(halves, row);
   return sum;
+}
+
+/** Returns the first of each cell's `width` numbers as a count. One of type DOUBLE, as in a `SetsMessage`, is null instead of 0. */
+function countsOf(numbers: Float64Array, width: number, cells: Uint32Array, type: SeriesType): Column {
+  const out = new NumberWriter(type, cells.length);
+  for (let row = 0; row < cells.length; row++) {
+    const count = numbers[width * (cells[row] as number)] as number;
+    if (count > 0 || type !== DataType.DOUBLE) out.set(row, count);
+  }
+  return out.column();
 }
 
 /** The number of points. */
@@ -120,27 +132,22 @@ export class Count extends ArrayAccumulator {
       if (hasBit(column.present, row)) (this.numbers[cells[row] as number] as number) += counts[row] as number;
   }
 
-  at(cell: number): number {
-    return this.numbers[cell] as number;
-  }
-
-  /** A count of type DOUBLE, as in a `SetsMessage`, is null instead of 0. */
-  finish(cells: Uint32Array, type: SeriesType): Column {
-    const out = new NumberWriter(type, cells.length);
-    for (let row = 0; row < cells.length; row++) {
-      const count = this.at(cells[row] as number);
-      if (count > 0 || type !== DataType.DOUBLE) out.set(row, count);
-    }
-    return out.column();
+  counts(cells: Uint32Array, type: SeriesType): Column {
+    return countsOf(this.numbers, 1, cells, type);
   }
 }
 
-/** The sum and its accumulated rounding error, as in `addSums`. */
+// The fields of a cell that holds a sum. The first is its count.
+const SUM = 1;
+const SUM_ERROR = 2;
+const SUM_WIDTH = 3;
+
+/** The number of points, their sum, and its accumulated rounding error, as in `addSums`. */
 export class Sum extends ArrayAccumulator {
   readonly scansFor = "sum";
 
   constructor() {
-    super(2);
+    super(SUM_WIDTH);
   }
 
   update(rows: InputRows): void {
@@ -150,47 +157,61 @@ export class Sum extends ArrayAccumulator {
   }
 
   #addIntegers(halves: Int32Array, { count, ids, from, to }: Runs): void {
+    const { numbers } = this;
     for (let run = 0; run < count; run++)
-      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS)
-        this.#add((ids[run] as number) | 0, sumIntegers(halves, row, Math.min(end, row + SUMMED_ROWS)), 0);
+      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS) {
+        const next = Math.min(end, row + SUMMED_ROWS);
+        addSum(numbers, (ids[run] as number) | 0, next - row, sumIntegers(halves, row, next), 0);
+      }
   }
 
   #addDoubles(doubles: Float64Array, present: Uint8Array | undefined, { count, ids, from, to }: Runs): void {
+    const { numbers } = this;
     for (let run = 0; run < count; run++)
-      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS)
-        this.#add((ids[run] as number) | 0, sumValues(doubles, present, row, Math.min(end, row + SUMMED_ROWS)), 0);
+      for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS) {
+        const next = Math.min(end, row + SUMMED_ROWS);
+        const points = countValues(present, row, next);
+        addSum(numbers, (ids[run] as number) | 0, points, sumValues(doubles, present, row, next), 0);
+      }
   }
 
-  updateFromStatistics(cell: number, _base: bigint, { sum, lost = 0 }: ColumnStatistics): void {
-    this.#add(cell, sum, lost);
+  updateFromStatistics(cell: number, _base: bigint, { count, sum, lost = 0 }: ColumnStatistics): void {
+    addSum(this.numbers, cell, count, sum, lost);
   }
 
   merge({ numbers }: CellStates, cells: Uint32Array): void {
-    for (let i = 0; i < cells.length; i++)
-      this.#add(cells[i] as number, numbers[2 * i] as number, numbers[2 * i + 1] as number);
+    for (let i = 0, at = 0; i < cells.length; i++, at += SUM_WIDTH) {
+      const error = numbers[at + SUM_ERROR] as number;
+      addSum(this.numbers, cells[i] as number, numbers[at] as number, numbers[at + SUM] as number, error);
+    }
   }
 
-  #add(cell: number, added: number, addedError: number): void {
-    const { numbers } = this;
-    const before = numbers[2 * cell] as number;
-    const sum = before + added;
-    const part = sum - before;
-    const error = before - (sum - part) + (added - part);
-    numbers[2 * cell] = sum;
-    numbers[2 * cell + 1] = Number.isFinite(sum) ? (numbers[2 * cell + 1] as number) + addedError + error : 0;
+  counts(cells: Uint32Array, type: SeriesType): Column {
+    return countsOf(this.numbers, SUM_WIDTH, cells, type);
   }
 
-  finish(cells: Uint32Array, counts: Count, result: "sum" | "mean"): Column {
+  finish(cells: Uint32Array, result: "sum" | "mean"): Column {
     const { numbers } = this;
     const out = new NumberWriter(DataType.DOUBLE, cells.length);
     for (let row = 0; row < cells.length; row++) {
-      const cell = cells[row] as number;
-      const count = counts.at(cell);
-      const sum = (numbers[2 * cell] as number) + (numbers[2 * cell + 1] as number);
+      const at = SUM_WIDTH * (cells[row] as number);
+      const count = numbers[at] as number;
+      const sum = (numbers[at + SUM] as number) + (numbers[at + SUM_ERROR] as number);
       if (count > 0) out.set(row, result === "mean" ? sum / count : sum);
     }
     return out.column();
   }
+}
+
+function addSum(numbers: Float64Array, cell: number, count: number, added: number, addedError: number): void {
+  const at = SUM_WIDTH * cell;
+  const before = numbers[at + SUM] as number;
+  const sum = before + added;
+  const part = sum - before;
+  const error = before - (sum - part) + (added - part);
+  (numbers[at] as number) += count;
+  numbers[at + SUM] = sum;
+  numbers[at + SUM_ERROR] = Number.isFinite(sum) ? (numbers[at + SUM_ERROR] as number) + addedError + error : 0;
 }
 
 /**

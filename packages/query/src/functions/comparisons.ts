@@ -192,6 +192,8 @@ function verdicts(comparison: Comparison): readonly [less: number, equal: number
   }
 }
 
+const SIGN_BIT = 1 << 31;
+
 /** Compares 32-bit halves: reading a BigInt would allocate an object for each row. */
 function compareInt64(
   values: BigInt64Array,
@@ -201,14 +203,17 @@ function compareInt64(
   mask: Uint8Array,
 ): void {
   const [less, equal, greater] = verdicts(comparison);
-  const high = Number(value >> 32n);
-  const low = Number(value & 0xffffffffn);
+  const results = less | (equal << 1) | (greater << 2);
+  const high = Number(value >> 32n) | 0;
+  // With the highest bit flipped, unsigned numbers have the order of signed ones.
+  const low = Number(value & 0xffffffffn) ^ SIGN_BIT;
   const halves = new Int32Array(values.buffer, values.byteOffset, values.length * 2);
   for (let i = 0; i < rows; i++) {
-    const h = halves[i * 2 + 1] as number;
-    const l = (halves[i * 2] as number) >>> 0;
-    if (h === high) mask[i] = l === low ? equal : l < low ? less : greater;
-    else mask[i] = h < high ? less : greater;
+    const h = halves[(i << 1) + 1] as number;
+    const l = (halves[i << 1] as number) ^ SIGN_BIT;
+    // The processor could not predict a branch on the low halves.
+    const order = h === high ? +(l >= low) + +(l > low) : 2 * +(h > high);
+    mask[i] = (results >> order) & 1;
   }
 }
 
