@@ -52,6 +52,7 @@ it.each([
   ["spare-buffer-used-twice", ROW_BUFFER, "still uses"],
   ["spare-capacity-not-charged", ROW_BUFFER, "charges the whole"],
   ["ties-keep-the-order-of-arrival", ROW_BUFFER, "in any order"],
+  ["joined-runs-descend", "packages/query/test/shared-cells.test.ts", "their own times"],
   ["new-devices-rank-last", NUMBERED, "by path"],
   ["resumed-read-keeps-old-numbers", NUMBERED, "a resumed read"],
   ["chunk-overwritten-before-it-is-sent", "packages/http/test/server.test.ts", "as identity"],

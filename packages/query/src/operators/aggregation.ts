@@ -74,8 +74,6 @@ export class Aggregation<Store extends CellStore = Accumulators> {
   onNewCell: ((cell: number, partition: number, window: number) => void) | undefined;
   /** A caller with little memory can shorten the steps of `update`. */
   stepValues = STEP_VALUES;
-  /** Allows neighboring runs of one cell to become one, if their times do not descend. They may be of several series. */
-  joinsRuns = false;
   readonly #grid: WindowGrid;
   readonly #pageCells: number;
   /** Pages start at this window, and at multiples of `#pageCells` after it. */
@@ -288,18 +286,13 @@ export class Aggregation<Store extends CellStore = Accumulators> {
       if (partition >= endPartition) continue;
       const first = from[run] as number;
       const end = to[run] as number;
-      const time = offsets[first] as number;
-      if (time < earliest || (offsets[end - 1] as number) > latest) break;
+      if ((offsets[first] as number) < earliest || (offsets[end - 1] as number) > latest) break;
       if (partition !== previous) cell = this.#fill(partition, window);
       previous = partition;
-      const follows = this.joinsRuns && added > 0 && cells[added - 1] === cell && ends[added - 1] === first;
-      if (!follows || time < (offsets[first - 1] as number)) {
-        cells[added] = cell;
-        starts[added++] = first;
-        rows += RUN_VALUES;
-      }
-      ends[added - 1] = end;
-      rows += end - first;
+      cells[added] = cell;
+      starts[added] = first;
+      ends[added++] = end;
+      rows += RUN_VALUES + end - first;
     }
     cursor.run = run;
     CELL_RUNS.count = added;

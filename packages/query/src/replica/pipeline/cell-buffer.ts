@@ -1,5 +1,5 @@
 /* Aggregates the batches of a scan. The event loop and the tasks of worker threads both use it. */
-import type { ScanBatch, ScanRequest, StatisticsBatch, StatisticsOf } from "@ringtide/engine";
+import type { Runs, ScanBatch, ScanRequest, StatisticsBatch, StatisticsOf } from "@ringtide/engine";
 import { Accumulators } from "../../functions/accumulators.ts";
 import type { Fragment } from "../../model.ts";
 import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
@@ -38,8 +38,8 @@ export class CellBuffer {
   valueBytes = 0;
   /** What to tell the user if the cells exceed the query's memory. */
   advice: string | undefined;
-  /** The partition of each run of the current batch. */
-  #partitions = new Uint32Array(0);
+  /** The memory of the current batch's runs by partition. */
+  #runs = new Uint32Array(0);
 
   constructor(grid: WindowGrid, bounds: CellBounds) {
     this.grid = grid;
@@ -58,7 +58,6 @@ export class CellBuffer {
         this.advice ??= advice;
       });
       aggregation = new Aggregation(accumulators, this.grid, this.bounds);
-      aggregation.joinsRuns = accumulators.isMergeable;
       this.aggregations.set(shape, aggregation);
     }
     return aggregation;
@@ -82,9 +81,11 @@ export class CellBuffer {
         first,
         last,
       });
+    const needsDevice = (device: number): boolean => (partitionOf[device] as number) < this.bounds.endPartition;
     return {
       statistics,
-      needsDevice: (device) => (partitionOf[device] as number) < this.bounds.endPartition,
+      // The only partition of a pass is always needed. A single device may be a part of a larger pass.
+      needsDevice: partitions === 1 && shapes.length > 1 ? undefined : needsDevice,
       needsPack: partitions === 1 ? needsPack : undefined,
       // State that can be merged does not depend on the order of the rows.
       isUnordered: distinctShapes(shapes).every((shape) => this.aggregationOf(shape).accumulators.isMergeable),
@@ -115,7 +116,7 @@ export class CellBuffer {
   }
 
   /** Pauses after each bounded step and at the end, so that the caller can check `sizeBytes`. */
-  *add(batch: ScanBatch | StatisticsBatch, { shapes, partitionOf }: CellOwners): Work<void> {
+  *add(batch: ScanBatch | StatisticsBatch, { shapes, partitionOf, partitions }: CellOwners): Work<void> {
     if (batch.kind === "statistics") {
       let steps = 0;
       for (const { device, series, base, statistics } of batch.entries) {
@@ -126,12 +127,16 @@ export class CellBuffer {
       }
       return yield;
     }
-    const { count, ids: devices, from, to } = batch.runs;
-    const shape = shapes[devices[0] as number] as AggregatedShape;
-    if (this.#partitions.length < count) this.#partitions = new Uint32Array(count);
-    const ids = this.#partitions;
-    lookUp(partitionOf, devices, count, ids);
-    const steps = this.aggregationOf(shape).update(batch.columns, batch.times, { count, ids, from, to }, batch.series);
+    const { runs, times } = batch;
+    const shape = shapes[runs.ids[0] as number] as AggregatedShape;
+    const aggregation = this.aggregationOf(shape);
+    if (this.#runs.length < 3 * runs.count) this.#runs = new Uint32Array(3 * runs.count);
+    // State that can be merged does not depend on which series a row is of.
+    const ofPartitions =
+      partitions < shapes.length && aggregation.accumulators.isMergeable
+        ? joinedRuns(runs, partitionOf, times.offsets, this.#runs)
+        : runsOfPartitions(runs, partitionOf, this.#runs);
+    const steps = aggregation.update(batch.columns, times, ofPartitions, batch.series);
     while (this.change(shape, () => steps.next()).done !== true) yield;
   }
 
@@ -150,6 +155,27 @@ export class CellBuffer {
   }
 }
 
-function lookUp(table: Uint32Array, keys: Uint32Array, count: number, out: Uint32Array): void {
-  for (let i = 0; i < count; i++) out[i] = table[keys[i] as number] as number;
+function runsOfPartitions({ count, ids, from, to }: Runs, partitionOf: Uint32Array, out: Uint32Array): Runs {
+  for (let run = 0; run < count; run++) out[run] = partitionOf[ids[run] as number] as number;
+  return { count, ids: out, from, to };
+}
+
+/** Like `runsOfPartitions`, but joins adjacent runs of one partition whose times do not descend. */
+function joinedRuns(runs: Runs, partitionOf: Uint32Array, offsets: Float64Array, out: Uint32Array): Runs {
+  const { count, ids, from, to } = runs;
+  const starts = out.subarray(count);
+  const ends = out.subarray(2 * count);
+  let joined = 0;
+  for (let run = 0; run < count; joined++) {
+    const partition = partitionOf[ids[run] as number] as number;
+    out[joined] = partition;
+    starts[joined] = from[run] as number;
+    let end = (to[run++] as number) | 0;
+    for (; run < count && from[run] === end && partitionOf[ids[run] as number] === partition; run++) {
+      if ((offsets[end] as number) < (offsets[end - 1] as number)) break;
+      end = (to[run] as number) | 0;
+    }
+    ends[joined] = end;
+  }
+  return { count: joined, ids: out, from: starts, to: ends };
 }

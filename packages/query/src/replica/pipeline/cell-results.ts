@@ -18,6 +18,7 @@ import type { DeviceKind } from "../device-kinds.ts";
 import type { CellBuffer } from "./cell-buffer.ts";
 import type { Layout, Pivot, PlannedShape, ReplicaPlan, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
+import { distinctShapes } from "./shapes.ts";
 
 /** The maximum values of a batch with a column for each series, which is a few milliseconds of work. */
 const MAX_PIVOT_VALUES = 65_536;
@@ -121,12 +122,16 @@ export function* partitionedResults(
   const keys = keepsEmptyWindows
     ? undefined
     : unionOfTimes(Array.from(buffer.aggregations.values(), (aggregation) => aggregation.filledCells().keys));
+  const distinct = distinctShapes(shapes);
+  const only = distinct.length === 1 ? distinct : undefined;
   let builder: BatchBuilder | undefined;
   let endKey = 0;
   for (let partition = firstPartition; partition < endPartition; partition++) {
     const device = starts[partition] as number;
-    const all = shapes.slice(device - first, (starts[partition + 1] as number) - first);
-    const own = all.length === 1 ? all : Array.from(new Set(all));
+    const end = (starts[partition + 1] as number) - first;
+    const own =
+      only ??
+      (end === device - first + 1 ? [shapes[end - 1] as PlannedShape] : distinctShapes(shapes, device - first, end));
     const firstKey = endKey;
     while (keys !== undefined && endKey < keys.length && (keys[endKey] as number) < (partition + 1) * grid.count)
       endKey++;

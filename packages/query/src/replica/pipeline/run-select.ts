@@ -30,7 +30,7 @@ import { maxMessageBytes, Pass } from "./pass.ts";
 import { type SelectOperation, select } from "./plan.ts";
 import { RowBuffer, withLayout } from "./row-buffer.ts";
 import { type DeviceScan, scanDevices, scanLastPoints, scanRows } from "./scan.ts";
-import { distinctShapes, type FilteredBatch, rowsInRuns } from "./shapes.ts";
+import { distinctShapes, type FilteredBatch, rowsInRuns, shapesOfKinds } from "./shapes.ts";
 import { type AggregatedScan, aggregateOnThreads } from "./threads.ts";
 
 /** From this many rows on, a scan of its own adds little to the cost of a device. */
@@ -185,7 +185,7 @@ class PassReader {
     devices: DeviceList = partOfList(list, first, end),
   ): PlannedScan {
     const { tagOf } = list;
-    const shapes = devices.kinds.map(this.#plan.shapeOf);
+    const shapes = shapesOfKinds(devices.kinds, this.#plan.shapeOf);
     return {
       paths: devices.paths,
       ids: devices.ids,
@@ -330,7 +330,7 @@ function needsOnlyFirstTime({ shapes, partitions }: AggregatedScan, { grid }: Ce
     first.filter === undefined &&
     first.series.length === 1 &&
     first.aggregates.every(({ name }) => name === "min_time") &&
-    shapes.every((shape) => shape === first)
+    distinctShapes(shapes).length === 1
   );
 }
 

@@ -79,12 +79,32 @@ export function compileShape(
   return { series, selected, stored, filter, aligned: { paths: Array.from(devices.keys()), shapes, columns } };
 }
 
-/** Neighbors mostly have the same shape or kind, and comparing them is cheaper than a lookup. */
-export function distinctShapes<T>(ofDevices: readonly T[], from = 0, to = ofDevices.length): T[] {
-  const distinct = new Set<T>();
+/** A shorter list is searched faster than its result is cached. */
+const MANY_DEVICES = 256;
+/** The results of `distinctShapes` for whole lists. A query needs each several times, and kinds outlive the query. */
+const DISTINCT = new WeakMap<readonly unknown[], readonly unknown[]>();
+
+/** Returns the distinct shapes or kinds of the devices [from, to), in the order of their first devices. */
+export function distinctShapes<T>(ofDevices: readonly T[], from = 0, to = ofDevices.length): readonly T[] {
+  const isCached = to - from === ofDevices.length && to >= MANY_DEVICES;
+  const known = isCached ? (DISTINCT.get(ofDevices) as readonly T[] | undefined) : undefined;
+  if (known !== undefined) return known;
+  const found = new Set<T>();
+  // Neighbors are mostly alike, and comparing them is cheaper than a lookup.
   for (let at = from; at < to; at++)
-    if (at === from || ofDevices[at] !== ofDevices[at - 1]) distinct.add(ofDevices[at] as T);
-  return Array.from(distinct);
+    if (at === from || ofDevices[at] !== ofDevices[at - 1]) found.add(ofDevices[at] as T);
+  const distinct = Array.from(found);
+  if (isCached) DISTINCT.set(ofDevices, distinct);
+  return distinct;
+}
+
+/** Returns the shape of each device. */
+export function shapesOfKinds<T>(kinds: readonly DeviceKind[], shapeOf: (kind: DeviceKind) => T): readonly T[] {
+  if (kinds.length < MANY_DEVICES) return kinds.map(shapeOf);
+  const distinct = Array.from(new Set(distinctShapes(kinds).map(shapeOf)));
+  const shapes = distinct.length === 1 ? new Array<T>(kinds.length).fill(distinct[0] as T) : kinds.map(shapeOf);
+  DISTINCT.set(shapes, distinct);
+  return shapes;
 }
 
 export function isOneDevice(series: readonly ResolvedSeries[]): boolean {

@@ -290,6 +290,13 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     what: "rows of one set and time are in the order of the files",
   },
   {
+    name: "joined-runs-descend",
+    file: `${PIPELINE}/cell-buffer.ts`,
+    pattern: "(offsets[end] as number) < (offsets[end - 1] as number)",
+    replacement: "false",
+    what: "the rows of several devices become one run although their times descend, so some count in another window",
+  },
+  {
     name: "new-devices-rank-last",
     file: SET_DEVICES,
     pattern: "this.#firstAfter(names[entry] as string, from)",
