@@ -62,12 +62,19 @@ export function* withKeyColumns(
 ): Generator<readonly [PartitionedBatch, Column[]]> {
   const count = keys === "device" ? 1 : keys.length;
   if (count === 0) return yield [batch, []];
-  const longest = batch.partitions.reduce((max, { length }) => Math.max(max, length), 0);
-  for (const part of splitBatch(batch, Math.min(rowsPerBatch(count), rowsToRepeat(longest)))) {
+  for (const part of splitBatch(batch, Math.min(rowsPerBatch(count), rowsToRepeat(longestRepeatedKey(batch))))) {
     const { rows, keys: names } = part.tags ?? tagsOfPartitions(part.partitions, keys === "device");
     const repeated = { ...rows, deviceOfRow: repeatNumbers(rows.deviceOfRow, part) };
     yield [part, (keys === "device" ? [0] : keys).map((at) => new TagColumn(repeated, names[at] ?? String(at)))];
   }
+}
+
+/** The key of a single row takes no more memory in a column than in the batch, and reading it would miss the caches. */
+function longestRepeatedKey({ partitions, ends }: PartitionedBatch): number {
+  let longest = 0;
+  for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number)
+    if ((ends[at] as number) - start > 1) longest = Math.max(longest, (partitions[at] as string).length);
+  return longest;
 }
 
 /** For texts that serve one batch. */

@@ -72,6 +72,10 @@ export class DeviceRows implements DeviceTags {
     return TABLE_BYTES + lists + orders + 2 * this.ids.byteLength + (this.endedAt?.byteLength ?? 0);
   }
 
+  get hasStoredTags(): boolean {
+    return this.#tags.length > 0;
+  }
+
   /** True if a device has several rows. */
   get hasMixedTags(): boolean {
     return this.#firstRows.size > 0;

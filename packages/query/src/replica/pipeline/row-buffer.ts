@@ -1,6 +1,7 @@
 /* Reorders the raw rows of a pass from the order of the files into that of the result. */
 
 import { firstWhere } from "@ringtide/common";
+import type { Runs } from "@ringtide/engine";
 import {
   type Column,
   type ColumnBatch,
@@ -20,6 +21,7 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
 import type { Work } from "../../work.ts";
+import { rowsAt } from "../growing-order.ts";
 import type { Layout, PlannedShape, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
 import { KEY_BYTES, RowKeys } from "./row-keys.ts";
@@ -46,7 +48,10 @@ export class RowBuffer {
   readonly #addedRows: Float64Array | undefined;
   readonly #keys = new RowKeys();
   readonly #store = new RowStore();
-  readonly #formats = new Map<PlannedShape, RowFormat>();
+  readonly #formats: RowFormat[] = [];
+  readonly #formatOfShape = new Map<PlannedShape, RowFormat>();
+  /** The number of each device's format. Undefined while there is only one. */
+  #formatNumbers: Uint32Array | undefined;
 
   /** With a limit, the rows of each device must arrive in the order of the result. */
   constructor(pass: Pass, shapes: readonly PlannedShape[], maxPartitionRows: number) {
@@ -67,7 +72,7 @@ export class RowBuffer {
     const first = keys.count;
     const rows = this.#addKeys(batch);
     if (rows.length === 0) return;
-    const format = this.#formatOf(batch.runs.ids[0] as number);
+    const format = this.#formatFor(batch.runs);
     const columns = outputsOfRows(batch, rows, format.shape);
     const place = this.#store.add(format, columns.values, columns.rows);
     fillPlaces(keys.places, first, keys.count, place, format.width);
@@ -101,19 +106,26 @@ export class RowBuffer {
     return KEY_BYTES * this.#keys.count + this.#store.sizeBytes;
   }
 
-  /** Most passes have only one. */
-  get #onlyFormat(): RowFormat | undefined {
-    return this.#formats.size === 1 ? this.#formats.values().next().value : undefined;
+  /** Returns the format of the devices of these runs, and remembers it for them. */
+  #formatFor({ count, ids }: Runs): RowFormat {
+    const shape = this.#shapes[ids[0] as number] as PlannedShape;
+    let format = this.#formatOfShape.get(shape);
+    if (format === undefined) {
+      format = new RowFormat(this.#formats.length, shape);
+      this.#formats.push(format);
+      this.#formatOfShape.set(shape, format);
+    }
+    if (format.number === 0) return format;
+    this.#formatNumbers ??= new Uint32Array(this.#shapes.length);
+    for (let run = 0; run < count; run++) this.#formatNumbers[ids[run] as number] = format.number;
+    return format;
   }
 
-  #formatOf(device: number): RowFormat {
-    const shape = this.#shapes[device] as PlannedShape;
-    let format = this.#formats.get(shape);
-    if (format === undefined) {
-      format = new RowFormat(shape);
-      this.#formats.set(shape, format);
-    }
-    return format;
+  #formatOfRow(row: number): RowFormat {
+    const numbers = this.#formatNumbers;
+    return this.#formats[
+      numbers === undefined ? 0 : (numbers[this.#keys.devices[row] as number] as number)
+    ] as RowFormat;
   }
 
   /** Records the device and time of the rows that the pass needs, and returns their numbers in the batch. */
@@ -160,77 +172,59 @@ export class RowBuffer {
 
   /** How many of these rows are in the era of the first, and fill a batch. */
   #rowsInBatch(order: Uint32Array, maxBytes: number): number {
-    const { eras, devices, places, hasSeveralEras } = this.#keys;
-    const bytesInResult = (format: RowFormat, row: number): number => {
-      const { layout, outputs } = format.shape;
-      const nullBytes = VALUE_BYTES * (layout.length - outputs.length);
-      return KEY_BYTES + this.#store.bytesOf(format, places[row] as number) + nullBytes;
-    };
-    const only = this.#onlyFormat;
+    const { eras, hasSeveralEras } = this.#keys;
     const first = order[0] as number;
-    if (only?.textWords.length === 0 && !hasSeveralEras) return Math.ceil(maxBytes / bytesInResult(only, first));
+    const areAlike = this.#formats.length === 1 && this.#formatOfRow(first).textWords.length === 0;
+    if (areAlike && !hasSeveralEras) return Math.ceil(maxBytes / this.#bytesInResult(first));
     let count = 0;
     for (let bytes = 0; count < order.length && bytes < maxBytes; count++) {
       const row = order[count] as number;
-      if (eras[row] !== eras[first]) break;
-      bytes += bytesInResult(only ?? this.#formatOf(devices[row] as number), row);
+      if (hasSeveralEras && eras[row] !== eras[first]) break;
+      bytes += this.#bytesInResult(row);
     }
     return count;
+  }
+
+  #bytesInResult(row: number): number {
+    const { layout, outputs } = this.#formatOfRow(row).shape;
+    return this.#bytesOf(row) + VALUE_BYTES * (layout.length - outputs.length);
+  }
+
+  #bytesOf(row: number): number {
+    return KEY_BYTES + this.#store.bytesOf(this.#formatOfRow(row), this.#keys.places[row] as number);
   }
 
   #batchOf(order: Uint32Array): ResultBatch {
     const keys = this.#keys;
     const base = BigInt(keys.eras[order[0] as number] as number) * ERA_SPAN;
+    const deviceOfRow = rowsAt(keys.devices, order);
     const parts = new Map<Layout, ColumnBatch>();
-    for (const [layout, { rows, sources }] of this.#partsOf(order)) {
+    for (const [layout, { rows, sources }] of this.#partsOf(order, deviceOfRow)) {
       const columns = this.#store.gather(layout, sources, rows.length);
       parts.set(layout, { rows: rows.length, times: takeTimes({ base, offsets: keys.offsets }, rows), columns });
     }
-    const { devices, rows } = runsOf(order, keys.devices, this.#pass.first);
+    const { devices, rows } = runsOf(deviceOfRow, this.#pass.first);
     return { devices, rows, parts, isCopy: true };
   }
 
   /** Groups rows by their layout, and those of a layout by their format. */
-  #partsOf(order: Uint32Array): Iterable<readonly [Layout, Part]> {
-    const { devices, places } = this.#keys;
-    const only = this.#onlyFormat;
-    if (only !== undefined) {
-      const source = { format: only, places: takeNumbers(places, order), targets: ALL_ROWS.subarray(0, order.length) };
-      return [[only.shape.layout, { rows: order, sources: [source] }]];
-    }
-    const rowsOfLayouts = new Map<Layout, number[]>();
-    const groups = new Map<PlannedShape, FormatRows>();
-    for (const row of order) {
-      const device = devices[row] as number;
-      const shape = this.#shapes[device] as PlannedShape;
-      let group = groups.get(shape);
-      if (group === undefined) {
-        group = { format: this.#formatOf(device), places: [], targets: [], all: rowsOfLayouts.get(shape.layout) ?? [] };
-        groups.set(shape, group);
-        rowsOfLayouts.set(shape.layout, group.all);
-      }
-      group.places.push(places[row] as number);
-      group.targets.push(group.all.push(row) - 1);
-    }
-    const groupsOfLayouts = Map.groupBy(groups.values(), ({ format }) => format.shape.layout);
-    return Array.from(groupsOfLayouts, ([layout, own]) => [
-      layout,
-      { rows: new Uint32Array(rowsOfLayouts.get(layout) ?? []), sources: own.map(sourceOf) },
-    ]);
+  #partsOf(order: Uint32Array, deviceOfRow: Uint32Array): Iterable<readonly [Layout, Part]> {
+    const places = rowsAt(this.#keys.places, order);
+    if (this.#formatNumbers !== undefined)
+      return partsByFormat(order, places, rowsAt(this.#formatNumbers, deviceOfRow), this.#formats);
+    const format = this.#formats[0] as RowFormat;
+    const source = { format, places, targets: ALL_ROWS.subarray(0, order.length) };
+    return [[format.shape.layout, { rows: order, sources: [source] }]];
   }
 
   /** Drops the rows beyond the limits. If that does not free enough memory, it also ends the pass earlier. */
   *#compact(): Work<void> {
     const pass = this.#pass;
     const keys = this.#keys;
-    const only = this.#onlyFormat;
-    const formatOf = (row: number): RowFormat => only ?? this.#formatOf(keys.devices[row] as number);
     const order = yield* this.sort();
     let count = 0;
-    for (let bytes = 0; count < order.length && bytes <= KEPT_SHARE * pass.maxBytes; count++) {
-      const row = order[count] as number;
-      bytes += KEY_BYTES + this.#store.bytesOf(formatOf(row), keys.places[row] as number);
-    }
+    for (let bytes = 0; count < order.length && bytes <= KEPT_SHARE * pass.maxBytes; count++)
+      bytes += this.#bytesOf(order[count] as number);
     const next = order[count];
     if (next !== undefined) {
       pass.endBeforeRow(pass.first + (keys.devices[next] as number), this.#timeOf(next));
@@ -240,7 +234,7 @@ export class RowBuffer {
     // In the order of their arrival, the rows can move in place.
     keys.keep(order.subarray(0, count).sort());
     yield;
-    this.#store.keep(keys.places.subarray(0, count), formatOf);
+    this.#store.keep(keys.places.subarray(0, count), (row) => this.#formatOfRow(row));
   }
 
   #isInPass(row: number): boolean {
@@ -260,35 +254,63 @@ interface Part {
   readonly sources: readonly RowSource[];
 }
 
-/** A `RowSource` that is being collected. `all` has the rows of all formats with its layout. */
-interface FormatRows {
-  readonly format: RowFormat;
-  readonly places: number[];
-  readonly targets: number[];
-  readonly all: number[];
+/** A part or a source that is being filled, with the number of its rows so far. */
+interface GrowingPart extends Part {
+  count: number;
 }
 
-function sourceOf({ format, places, targets }: FormatRows): RowSource {
-  return { format, places: new Uint32Array(places), targets: new Uint32Array(targets) };
+interface GrowingSource extends RowSource {
+  count: number;
+}
+
+/** `places` and `numbers` have the place and the number of the format for each row of `order`. */
+function partsByFormat(
+  order: Uint32Array,
+  places: Uint32Array,
+  numbers: Uint32Array,
+  formats: readonly RowFormat[],
+): ReadonlyMap<Layout, Part> {
+  const counts = new Uint32Array(formats.length);
+  const used: RowFormat[] = [];
+  for (let at = 0; at < numbers.length; at++) {
+    const number = numbers[at] as number;
+    if ((counts[number] as number)++ === 0) used.push(formats[number] as RowFormat);
+  }
+  const parts = new Map<Layout, Part>();
+  const ofFormats = new Array<{ readonly part: GrowingPart; readonly source: GrowingSource }>(formats.length);
+  for (const [layout, own] of Map.groupBy(used, ({ shape }) => shape.layout)) {
+    const sources = own.map((format): GrowingSource => {
+      const rows = counts[format.number] as number;
+      return { format, places: new Uint32Array(rows), targets: new Uint32Array(rows), count: 0 };
+    });
+    const part = {
+      rows: new Uint32Array(sources.reduce((rows, one) => rows + one.places.length, 0)),
+      sources,
+      count: 0,
+    };
+    for (const source of sources) ofFormats[source.format.number] = { part, source };
+    parts.set(layout, part);
+  }
+  for (let at = 0; at < numbers.length; at++) {
+    const { part, source } = ofFormats[numbers[at] as number] as (typeof ofFormats)[number];
+    source.places[source.count] = places[at] as number;
+    source.targets[source.count++] = part.count;
+    part.rows[part.count++] = order[at] as number;
+  }
+  return parts;
 }
 
 function fillPlaces(places: Uint32Array, from: number, to: number, first: number, width: number): void {
   for (let row = from, place = first; row < to; row++, place += width) places[row] = place;
 }
 
-function takeNumbers(values: Uint32Array, rows: Uint32Array): Uint32Array {
-  const taken = new Uint32Array(rows.length);
-  for (let at = 0; at < rows.length; at++) taken[at] = values[rows[at] as number] as number;
-  return taken;
-}
-
 /** Joins consecutive rows of one device. */
-function runsOf(order: Uint32Array, deviceOfRow: Uint32Array, first: number): Pick<ResultBatch, "devices" | "rows"> {
-  const devices = new Uint32Array(order.length);
-  const rows = new Uint32Array(order.length);
+function runsOf(deviceOfRow: Uint32Array, first: number): Pick<ResultBatch, "devices" | "rows"> {
+  const devices = new Uint32Array(deviceOfRow.length);
+  const rows = new Uint32Array(deviceOfRow.length);
   let last = -1;
-  for (let at = 0; at < order.length; at++) {
-    const device = first + (deviceOfRow[order[at] as number] as number);
+  for (let at = 0; at < deviceOfRow.length; at++) {
+    const device = first + (deviceOfRow[at] as number);
     if (last < 0 || devices[last] !== device) devices[++last] = device;
     (rows[last] as number)++;
   }

@@ -22,8 +22,8 @@ import { SpareMemory } from "./spare-memory.ts";
 const SPARE_WORDS = new SpareMemory();
 const SPARE_TEXTS = new SpareMemory();
 const NO_MEMORY = new ArrayBuffer(0);
-/** The columns are gathered for this many rows at a time, which stay in the cache meanwhile. */
-const GATHERED_ROWS = 128;
+/** The columns are stored or gathered for this many rows at a time, which stay in the cache meanwhile. */
+const CACHED_ROWS = 128;
 /** A longer text is copied faster by the runtime than by a loop. */
 const SHORT_TEXT_BYTES = 64;
 
@@ -32,6 +32,8 @@ const SHORT_TEXT_BYTES = 64;
  * is its start among the store's texts, and its length.
  */
 export class RowFormat {
+  /** Its position among the formats of a buffer. */
+  readonly number: number;
   readonly shape: PlannedShape;
   readonly width: number;
   /** The first word of each output, and those of the texts among them. */
@@ -40,7 +42,7 @@ export class RowFormat {
   /** For each output, whether it is null in any row so far. */
   readonly hasNulls: boolean[];
 
-  constructor(shape: PlannedShape) {
+  constructor(number: number, shape: PlannedShape) {
     const words: number[] = [];
     const textWords: number[] = [];
     let width = (shape.outputs.length + 31) >> 5;
@@ -50,6 +52,7 @@ export class RowFormat {
       if (isBytesType(type)) textWords.push(width);
       width += isBytesType(type) || widthOf(type) === 8 ? 2 : 1;
     }
+    this.number = number;
     this.shape = shape;
     this.width = width;
     this.words = words;
@@ -85,6 +88,23 @@ export class RowStore {
     const { width } = format;
     const first = this.#usedWords;
     this.#reserveWords(rows.length * width);
+    const values = columns.map((column) =>
+      hasBytes(column) || column.type === DataType.BOOLEAN ? undefined : wordsOf(column.values),
+    );
+    for (let from = 0; from < rows.length; from += CACHED_ROWS)
+      this.#addRows(format, columns, values, rows.subarray(from, from + CACHED_ROWS), first + from * width);
+    return first;
+  }
+
+  /** `values` has the words of the columns of numbers. */
+  #addRows(
+    format: RowFormat,
+    columns: readonly Column[],
+    values: readonly (Int32Array | undefined)[],
+    rows: Uint32Array,
+    first: number,
+  ): void {
+    const { width } = format;
     const words = this.#words;
     for (let at = 0; at < columns.length; at++) {
       const column = columns[at] as Column;
@@ -94,16 +114,15 @@ export class RowStore {
         format.hasNulls[at] = true;
       if (hasBytes(column)) this.#addTexts(column.values, rows, start, width);
       else if (column.type === DataType.BOOLEAN) storeBytes(column.values, rows, words, start, width);
-      else if (widthOf(column.type) === 4) storeWords(wordsOf(column.values), rows, words, start, width);
-      else storePairs(wordsOf(column.values), rows, words, start, width);
+      else if (widthOf(column.type) === 4) storeWords(values[at] as Int32Array, rows, words, start, width);
+      else storePairs(values[at] as Int32Array, rows, words, start, width);
     }
-    return first;
   }
 
   /** The memory of one row. */
   bytesOf({ width, textWords }: RowFormat, place: number): number {
     let bytes = 4 * width;
-    for (const word of textWords) bytes += this.#words[place + word + 1] as number;
+    for (let at = 0; at < textWords.length; at++) bytes += this.#words[place + (textWords[at] as number) + 1] as number;
     return bytes;
   }
 
@@ -164,7 +183,10 @@ export class RowStore {
 
   #addTexts({ offsets, bytes }: TextVector, rows: Uint32Array, start: number, width: number): void {
     let neededBytes = this.#usedTextBytes;
-    for (const row of rows) neededBytes += (offsets[row + 1] as number) - (offsets[row] as number);
+    for (let at = 0; at < rows.length; at++) {
+      const row = rows[at] as number;
+      neededBytes += (offsets[row + 1] as number) - (offsets[row] as number);
+    }
     const before = this.#texts;
     if (neededBytes > before.length) {
       this.#texts = new Uint8Array(SPARE_TEXTS.take(neededBytes));
@@ -192,8 +214,8 @@ export class RowStore {
   ): void {
     const { outputs } = format.shape;
     const words = this.#words;
-    for (let from = 0; from < places.length; from += GATHERED_ROWS) {
-      const to = Math.min(places.length, from + GATHERED_ROWS);
+    for (let from = 0; from < places.length; from += CACHED_ROWS) {
+      const to = Math.min(places.length, from + CACHED_ROWS);
       for (let at = 0; at < outputs.length; at++) {
         const column = columns[outputs[at]?.column as number] as Int32Array | Uint8Array;
         const word = format.words[at] as number;
@@ -268,7 +290,7 @@ function fullMap(rows: number): Uint8Array {
 }
 
 function setBits(present: Uint8Array, rows: Uint32Array): void {
-  for (const row of rows) setBit(present, row);
+  for (let at = 0; at < rows.length; at++) setBit(present, rows[at] as number);
 }
 
 function clearWords(words: Int32Array, start: number, width: number, rows: number): void {

@@ -169,7 +169,7 @@ export class SetsEncoder implements Encoder {
   #maxTextBytes(device: number): number {
     const members = this.#members;
     const { table, rows } = members;
-    if (table.tagsAt(rows[device] as number) === undefined) return table.maxPathLength;
+    if (!table.hasStoredTags || table.tagsAt(rows[device] as number) === undefined) return table.maxPathLength;
     const set = members.sets[members.setOf[device] as number] as string;
     return (
       (members.names[device] as string).length + set.length + storedTagBytes(members, device, this.#operation.tags)
