@@ -18,6 +18,7 @@ import { ALL_TIMES } from "../src/ranges.ts";
 import type { PartitionedList, PlannedShape, ResultBatch } from "../src/replica/pipeline/model.ts";
 import { Pass } from "../src/replica/pipeline/pass.ts";
 import { RowBuffer } from "../src/replica/pipeline/row-buffer.ts";
+import { RowKeys } from "../src/replica/pipeline/row-keys.ts";
 import type { FilteredBatch } from "../src/replica/pipeline/shapes.ts";
 import { atOnce } from "../src/work.ts";
 
@@ -100,7 +101,7 @@ const cases = fc.record({
     maxLength: 120,
     size: "max",
   }),
-  partitionSize: fc.constantFrom(1, 2, 7, DEVICES),
+  partitionSize: fc.constantFrom(1, 2, 7, DEVICES / 2, DEVICES),
   kinds: fc.integer({ min: 1, max: SHAPES.length }),
   descending: fc.boolean(),
   maxRows: fc.constantFrom(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1, 3),
@@ -129,6 +130,30 @@ it("orders rows that arrive in any order by partition, time and device, and keep
     expect(rowsOf(buffer.results(atOnce(buffer.sort()), 4096))).toEqual(expectedRows(kept, shapes));
   });
   fc.assert(property, { numRuns: amount(150, 3000) });
+});
+
+it("sorts small and large partitions that take several steps", () => {
+  const count = 200_000;
+  // The first 40,000 devices are partitions of their own, and two partitions have all others.
+  const partitionOf = Uint32Array.from({ length: 100_000 }, (_, at) =>
+    at < 40_000 ? at : at < 45_000 ? 40_000 : 40_001,
+  );
+  const keys = new RowKeys();
+  keys.reserve(count);
+  keys.count = count;
+  for (let row = 0; row < count; row++) {
+    keys.devices[row] = (row * 7919) % partitionOf.length;
+    keys.offsets[row] = ((row * 31) % 1009) * 60_000_001;
+  }
+  const { devices, offsets } = keys;
+  const partitionAt = (row: number) => partitionOf[devices[row] as number] as number;
+  const compare = (a: number, b: number) =>
+    partitionAt(a) - partitionAt(b) ||
+    (offsets[a] as number) - (offsets[b] as number) ||
+    (devices[a] as number) - (devices[b] as number);
+  const order = atOnce(keys.sort(passOver(partitionOf, false, new MemoryBudget(1 << 26)), Number.POSITIVE_INFINITY));
+  expect(order.length).toBe(count);
+  expect(order.findIndex((row, at) => at > 0 && compare(order[at - 1] as number, row) >= 0)).toBe(-1);
 });
 
 /** Returns a buffer of one device whose memory is large enough to be used again. */

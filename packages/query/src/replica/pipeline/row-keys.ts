@@ -6,13 +6,22 @@ import { SpareMemory } from "./spare-memory.ts";
 
 /** A row's entries in all arrays of `RowKeys`. */
 export const KEY_BYTES = 28;
-/** The counts of this many digits stay in the processor's first cache. */
-const MAX_DIGIT_BITS = 11;
+/** The counts of this many digits stay in the processor's second cache. */
+const MAX_DIGIT_BITS = 16;
 const MIN_DIGIT_BITS = 4;
+/** A partition of at most this many rows is sorted by insertion. */
+const FEW_ROWS = 32;
+const ROWS_PER_STEP = 65_536;
 const SPARE = new SpareMemory();
 const NO_MEMORY = new ArrayBuffer(0);
 
 type Numbers = Float64Array | Uint32Array | Int16Array;
+
+/** The positions [from, to) of the order. */
+interface Span {
+  from: number;
+  to: number;
+}
 
 /** Rows are numbered in the order of their arrival, and devices from the first one of the pass. */
 export class RowKeys {
@@ -77,89 +86,103 @@ export class RowKeys {
   }
 
   /**
-   * Returns the rows by partition, time and device, at most `maxRows` of each partition. These are stable counting sorts,
-   * from the last key to the first. The result is valid until the keys change.
+   * Returns the rows by partition, time and device, at most `maxRows` of each partition. It sorts all rows by device, and
+   * then each partition by time, so that its rows stay in the caches. The result is valid until the keys change.
    */
-  *sort({ list, first, end, partition, endPartition, descending }: Pass, maxRows: number): Work<Uint32Array> {
+  *sort({ list, first, end, descending }: Pass, maxRows: number): Work<Uint32Array> {
     const { count, devices } = this;
     const partitionOf = list.partitionOf.subarray(first, end);
-    const order = this.#order;
+    const order = this.#order.subarray(0, count);
     for (let row = 0; row < count; row++) order[row] = row;
-    yield* this.#sortByIntegers(devices, false);
-    if (!this.#isInTimeOrder(partitionOf, descending ? -1 : 1)) {
-      yield* this.#sortByIntegers(this.offsets, descending);
-      if (this.hasSeveralEras) yield* this.#sortByIntegers(this.eras, descending);
-      if (endPartition - partition > 1) yield* this.#sortByPartition(partitionOf, partition, endPartition);
+    yield* this.#sortByIntegers(devices, { from: 0, to: count }, false);
+    for (const span = { from: 0, to: 0 }; span.to < count; ) {
+      this.#sortSmallPartitions(partitionOf, span, descending ? -1 : 1);
+      yield* this.#sortByIntegers(this.offsets, span, descending);
+      if (this.hasSeveralEras) yield* this.#sortByIntegers(this.eras, span, descending);
+      yield;
     }
-    const sorted = this.#order.subarray(0, count);
-    return maxRows >= count ? sorted : firstOfPartitions(sorted, devices, partitionOf, maxRows);
+    return maxRows >= count ? order : firstOfPartitions(order, devices, partitionOf, maxRows);
   }
 
-  /** Rows that are ordered by device usually are, if each partition is one device. */
-  #isInTimeOrder(partitionOf: Uint32Array, sign: number): boolean {
-    const { count, devices, offsets, eras } = this;
-    const order = this.#order;
-    for (let at = 1; at < count; at++) {
-      const before = order[at - 1] as number;
-      const row = order[at] as number;
-      if (partitionOf[devices[row] as number] !== partitionOf[devices[before] as number]) continue;
-      const eraDistance = (eras[row] as number) - (eras[before] as number);
-      if (sign * (eraDistance || (offsets[row] as number) - (offsets[before] as number)) < 0) return false;
+  /** Continues after `span`, and moves it to the next large partition that is out of order. For a pause, it is left empty. */
+  #sortSmallPartitions(partitionOf: Uint32Array, span: Span, sign: number): void {
+    const last = Math.min(this.count, span.to + ROWS_PER_STEP);
+    let from = span.to;
+    let to = from;
+    for (; from < last; from = to) {
+      to = this.#endOfPartition(partitionOf, from);
+      if (to - from <= FEW_ROWS) this.#sortByInsertion(from, to, sign);
+      else if (!this.#isInTimeOrder(from, to, sign)) break;
     }
+    span.from = from;
+    span.to = to;
+  }
+
+  #endOfPartition(partitionOf: Uint32Array, from: number): number {
+    const { count, devices } = this;
+    const order = this.#order;
+    const partition = partitionOf[devices[order[from] as number] as number];
+    if (partition === partitionOf[partitionOf.length - 1]) return count;
+    let to = from + 1;
+    while (to < count && partitionOf[devices[order[to] as number] as number] === partition) to++;
+    return to;
+  }
+
+  #compareTimes(row: number, other: number): number {
+    const { offsets, eras } = this;
+    const eraDistance = this.hasSeveralEras ? (eras[row] as number) - (eras[other] as number) : 0;
+    return eraDistance === 0 ? (offsets[row] as number) - (offsets[other] as number) : eraDistance;
+  }
+
+  #isInTimeOrder(from: number, to: number, sign: number): boolean {
+    const order = this.#order;
+    for (let at = from + 1; at < to; at++)
+      if (sign * this.#compareTimes(order[at] as number, order[at - 1] as number) < 0) return false;
     return true;
   }
 
-  /** The keys must be less than 2^53 apart. */
-  *#sortByIntegers(keys: Numbers, descending: boolean): Work<void> {
-    const { min, max } = rangeOf(keys, this.count);
-    const radix = this.#radix;
-    for (let unit = 1; unit <= max - min; unit *= radix) {
-      findDigits(keys, this.#digits.subarray(0, this.count), descending ? max : min, unit, radix);
-      this.#sortByDigits();
-      yield;
-    }
-  }
-
-  *#sortByPartition(partitionOf: Uint32Array, first: number, end: number): Work<void> {
-    const radix = this.#radix;
-    for (let unit = 1; unit < end - first; unit *= radix) {
-      findPartitionDigits(this.devices, partitionOf, this.#digits.subarray(0, this.count), first, unit, radix);
-      this.#sortByDigits();
-      yield;
-    }
-  }
-
-  /** Few rows get few counts. */
-  get #radix(): number {
-    return 1 << Math.max(MIN_DIGIT_BITS, Math.min(MAX_DIGIT_BITS, 32 - Math.clz32(this.count)));
-  }
-
-  #sortByDigits(): void {
-    const { count } = this;
-    const digits = this.#digits;
+  #sortByInsertion(from: number, to: number, sign: number): void {
     const order = this.#order;
-    const sorted = this.#nextOrder;
-    const radix = this.#radix;
-    STARTS.fill(0, 0, radix + 1);
-    for (let row = 0; row < count; row++) (STARTS[(digits[row] as number) + 1] as number)++;
-    for (let digit = 1; digit < radix; digit++) (STARTS[digit] as number) += STARTS[digit - 1] as number;
-    for (let at = 0; at < count; at++) {
-      const row = order[at] as number;
-      sorted[(STARTS[digits[row] as number] as number)++] = row;
+    for (let next = from + 1; next < to; next++) {
+      const row = order[next] as number;
+      let at = next;
+      for (; at > from && sign * this.#compareTimes(row, order[at - 1] as number) < 0; at--)
+        order[at] = order[at - 1] as number;
+      order[at] = row;
     }
-    this.#order = sorted;
-    this.#nextOrder = order;
   }
+
+  /** A stable counting sort for each digit, from the lowest. The keys must be less than 2^53 apart. */
+  *#sortByIntegers(keys: Numbers, { from, to }: Span, descending: boolean): Work<void> {
+    if (to - from <= 1) return;
+    const rows = this.#order.subarray(from, to);
+    const sorted = this.#nextOrder.subarray(0, rows.length);
+    const { min, max } = rangeOf(keys, rows);
+    const radix = radixFor(max - min, rows.length);
+    for (let unit = 1; unit <= max - min; unit *= radix) {
+      findDigits(keys, rows, this.#digits, descending ? max : min, unit, radix);
+      sortByDigits(rows, this.#digits, radix, sorted);
+      rows.set(sorted);
+      if (rows.length >= ROWS_PER_STEP) yield;
+    }
+  }
+}
+
+/** The smallest that needs the fewest passes, but about no more digits than there are rows. */
+function radixFor(maxKey: number, rows: number): number {
+  const keyBits = Math.max(1, Math.ceil(Math.log2(maxKey + 1)));
+  const maxBits = Math.max(MIN_DIGIT_BITS, Math.min(MAX_DIGIT_BITS, 32 - Math.clz32(rows)));
+  return 1 << Math.ceil(keyBits / Math.ceil(keyBits / maxBits));
 }
 
 /** Where the rows of each digit go. It is used without a pause, so all queries share it. */
 const STARTS = new Int32Array(2 ** MAX_DIGIT_BITS + 1);
 
-function rangeOf(keys: Numbers, count: number): { readonly min: number; readonly max: number } {
+function rangeOf(keys: Numbers, rows: Uint32Array): { readonly min: number; readonly max: number } {
   let min = Number.POSITIVE_INFINITY;
   let max = Number.NEGATIVE_INFINITY;
-  for (let row = 0; row < count; row++) {
-    const key = keys[row] as number;
+  for (let at = 0; at < rows.length; at++) {
+    const key = keys[rows[at] as number] as number;
     if (key < min) min = key;
     if (key > max) max = key;
   }
@@ -167,23 +190,24 @@ function rangeOf(keys: Numbers, count: number): { readonly min: number; readonly
 }
 
 /** Sets one digit of each key's distance from `origin`. `unit` is a power of two, so its inverse is exact. */
-function findDigits(keys: Numbers, digits: Uint16Array, origin: number, unit: number, radix: number): void {
-  const inverse = 1 / unit;
-  for (let row = 0; row < digits.length; row++)
-    digits[row] = (Math.abs((keys[row] as number) - origin) * inverse) & (radix - 1);
-}
-
-function findPartitionDigits(
-  devices: Uint32Array,
-  partitionOf: Uint32Array,
+function findDigits(
+  keys: Numbers,
+  rows: Uint32Array,
   digits: Uint16Array,
-  first: number,
+  origin: number,
   unit: number,
   radix: number,
 ): void {
-  const shift = 31 - Math.clz32(unit);
-  for (let row = 0; row < digits.length; row++)
-    digits[row] = (((partitionOf[devices[row] as number] as number) - first) >>> shift) & (radix - 1);
+  const inverse = 1 / unit;
+  for (let at = 0; at < rows.length; at++)
+    digits[at] = (Math.abs((keys[rows[at] as number] as number) - origin) * inverse) & (radix - 1);
+}
+
+function sortByDigits(rows: Uint32Array, digits: Uint16Array, radix: number, sorted: Uint32Array): void {
+  STARTS.fill(0, 0, radix + 1);
+  for (let at = 0; at < rows.length; at++) (STARTS[(digits[at] as number) + 1] as number)++;
+  for (let digit = 1; digit < radix; digit++) (STARTS[digit] as number) += STARTS[digit - 1] as number;
+  for (let at = 0; at < rows.length; at++) sorted[(STARTS[digits[at] as number] as number)++] = rows[at] as number;
 }
 
 function firstOfPartitions(

@@ -285,8 +285,8 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "ties-keep-the-order-of-arrival",
     file: `${PIPELINE}/row-keys.ts`,
-    pattern: "yield* this.#sortByIntegers(devices, false);",
-    replacement: "yield* this.#sortByPartition(partitionOf, partition, endPartition);",
+    pattern: "this.#sortByIntegers(devices, ",
+    replacement: "this.#sortByIntegers(devices.map((device) => partitionOf[device]), ",
     what: "rows of one set and time are in the order of the files",
   },
   {
