@@ -38,6 +38,8 @@ interface RowGroup extends Stretch {
   readonly number: number;
   /** The previous group with this format and page. */
   readonly previous: RowGroup | undefined;
+  /** The distance from the start of a row to its body. */
+  readonly body: number;
   /** The number of series that its rows have. */
   readonly found: number;
   /** A row of this page and format belongs to it if it has this shape, and ids that are shifted alike. */
@@ -137,10 +139,11 @@ export class RowBatcher {
   }
 
   /** Adds the rows of a segment that the pass needs, until the batch is full. Returns the next row. */
-  addLogged({ page, address, buffers, places }: Segment, from: number, end: number): number {
+  addLogged(segment: Segment, from: number, end: number): number {
+    const { page, address, buffers, places } = segment;
     const pass = this.#pass;
     const { isRead, high, needsOnlyTimes } = pass;
-    const { formats } = this.#logged;
+    const isCovered = pass.covers(segment.first, segment.last);
     const table = this.#table;
     const newest = this.#newest;
     const { ids, offsets, places: taken } = this.#added;
@@ -153,14 +156,12 @@ export class RowBatcher {
       const at = table[FIELDS * buffer + POSITION] as number;
       if (at < 0 || isRead[at] === 0) continue;
       const place = places[row] as number;
-      const number = formatNumberOf(page, place);
-      const format = formats[number] as RowFormat;
-      const offset = format.offsetAt(page, bodyOf(place, format));
-      if (offset < pass.lowOf(at) || offset > high) continue;
-      let group = newest[number];
-      if (group === undefined || !this.#isKnownToFit(group, page, buffer))
+      let group = newest[formatNumberOf(page, place)];
+      if (group === undefined || !isKnownToFit(group, page, table, buffer))
         group = this.#findGroup(buffer, address + place);
       if (group.found === 0 && !needsOnlyTimes) continue;
+      const offset = group.format.offsetAt(page, place + group.body);
+      if (!isCovered && (offset < pass.lowOf(at) || offset > high)) continue;
       group.rows++;
       ids[count] = at;
       offsets[count] = offset;
@@ -175,7 +176,8 @@ export class RowBatcher {
   add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
     const page = pageOf(this.#logged.pages, address);
     let group = this.#newest[formatNumberOf(page, startOf(address))];
-    if (group === undefined || !this.#isKnownToFit(group, page, buffer)) group = this.#findGroup(buffer, address);
+    if (group === undefined || !isKnownToFit(group, page, this.#table, buffer))
+      group = this.#findGroup(buffer, address);
     if (group.found === 0 || (needsAll && group.found < group.columns.length)) return false;
     const row = this.#rows++;
     group.rows++;
@@ -184,16 +186,6 @@ export class RowBatcher {
     this.#added.places[row] = startOf(address);
     this.#groupOf[row] = group.number;
     return true;
-  }
-
-  #isKnownToFit({ page, shape, shift }: RowGroup, rowPage: DataView, buffer: number): boolean {
-    const table = this.#table;
-    return (
-      page === rowPage &&
-      shape === table[FIELDS * buffer + SHAPE] &&
-      shift === table[FIELDS * buffer + SHIFT] &&
-      shape !== NO_SHAPE
-    );
   }
 
   /** Looks up the series of a row, and returns a group that has them in the same columns. */
@@ -217,7 +209,22 @@ export class RowBatcher {
       const number = this.#groups.length;
       if (format.texts.length > 0 && this.#groups[number - 1]?.page !== page) this.#pageBytes += page.byteLength;
       const columns = this.#columns.slice(0, width);
-      group = { page, format, columns, to: 0, series, types, number, previous, found, shape: 0, shift: 0, rows: 0 };
+      const body = bodyOf(0, format);
+      group = {
+        page,
+        format,
+        body,
+        columns,
+        to: 0,
+        series,
+        types,
+        number,
+        previous,
+        found,
+        shape: 0,
+        shift: 0,
+        rows: 0,
+      };
       this.#groups.push(group);
       this.#newest[formatNumber] = group;
     }
@@ -240,7 +247,8 @@ export class RowBatcher {
     width: number,
     guesses: readonly number[] | undefined,
   ): number {
-    const { selection } = this.#pass;
+    const ids = this.#pass.selection.seriesIdsOf(at, width);
+    const columns = this.#columns;
     const run = rowId === NO_ID ? this.#runOf(at, address) : address;
     const page = pageOf(this.#logged.pages, run);
     const start = startOf(run);
@@ -248,11 +256,11 @@ export class RowBatcher {
     const firstId = rowId === NO_ID ? seriesIdOf(page, start, 0) : rowId;
     let found = 0;
     for (let i = 0, next = 0; i < width; i++) {
-      const id = selection.seriesId(at, i);
+      const id = ids[i] as number;
       const guess = guesses !== undefined && i < guesses.length ? (guesses[i] as number) : next;
       const column = isListed ? listedColumnOf(page, start, rowWidth, id, guess) : id - firstId;
       const isFound = id !== NO_ID && column >= 0 && column < rowWidth;
-      this.#columns[i] = isFound ? column | 0 : -1;
+      columns[i] = isFound ? column | 0 : -1;
       if (!isFound) continue;
       found++;
       next = column + 1;
@@ -343,6 +351,11 @@ export class RowBatcher {
       to: RUN_STARTS.subarray(1, count + 1),
     });
   }
+}
+
+function isKnownToFit({ page, shape, shift }: RowGroup, rowPage: DataView, table: Int32Array, buffer: number): boolean {
+  const fields = FIELDS * buffer;
+  return page === rowPage && shape === table[fields + SHAPE] && shift === table[fields + SHIFT] && shape !== NO_SHAPE;
 }
 
 function ascends(numbers: Uint16Array, count: number): boolean {

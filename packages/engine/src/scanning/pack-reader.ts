@@ -76,11 +76,12 @@ export class PackView {
     const { columns } = this;
     const width = this.shape.series.length;
     const start = columns.length;
+    const ids = selection.seriesIdsOf(at, width);
     let isSame = start > 0;
     let isEmpty = true;
     for (let i = 0; i < width; i++) {
       const before = start > 0 ? (columns[start - width + i] as number) : i;
-      const column = pack.columnOf(member, selection.seriesId(at, i), Math.max(0, before));
+      const column = pack.columnOf(member, ids[i] as number, before < 0 ? 0 : before);
       isSame &&= column === before;
       isEmpty &&= column < 0;
       FOUND_COLUMNS[i] = column;
@@ -117,6 +118,7 @@ export class PackViews {
     const { selection, isRead, needsOnlyTimes } = pass;
     const { shapeOf, firstIds, nextListing } = selection;
     const { deviceIds, firstTimes, lastTimes, firstSeriesIds } = pack;
+    const isCovered = pass.covers(pack.firstTime, pack.lastTime);
     const bySeries = new Map<Shape["series"], PackView>();
     let view: PackView | undefined;
     // A member with the previous one's shape has the same columns, if its ids are shifted alike.
@@ -125,7 +127,8 @@ export class PackViews {
     let start = 0;
     for (let member = 0; member < pack.members; member++)
       for (let at = selection.positionOf(deviceIds[member] as number); at >= 0; at = nextListing?.[at] ?? -1) {
-        if (isRead[at] === 0 || !pass.overlaps(at, firstTimes[member] as number, lastTimes[member] as number)) continue;
+        if (isRead[at] === 0) continue;
+        if (!isCovered && !pass.overlaps(at, firstTimes[member] as number, lastTimes[member] as number)) continue;
         const isRegular = firstSeriesIds !== undefined && firstIds[at] !== NO_ID && nextListing === undefined;
         const ownShift = isRegular ? ((firstIds[at] as number) - (firstSeriesIds[member] as number)) | 0 : 0;
         if (view === undefined || !isRegular || shapeOf[at] !== shape || ownShift !== shift) {

@@ -29,6 +29,8 @@ const DEVICES_PER_STEP = 4096;
 const NO_DELETIONS: readonly Deletion[] = [];
 const NO_IDS = new Uint32Array(0);
 
+let seriesIds = NO_IDS;
+
 /** The state of some devices at one moment, apart from their rows. Its arrays are indexed by a device's position in it. */
 export class Selection {
   readonly deviceIds: Uint32Array;
@@ -225,6 +227,21 @@ export class Selection {
     const firstId = this.firstIds[at] as number;
     if (firstId === NO_ID) return this.#listedIds[(this.#listStarts[at] as number) + series] as number;
     return Math.max(NO_ID, firstId + (this.shapeAt(at).steps[series] as number));
+  }
+
+  /** Like `seriesId`, for all series of a device. The next call for any selection overwrites the result. */
+  seriesIdsOf(at: number, count: number): Uint32Array {
+    if (seriesIds.length < count) seriesIds = new Uint32Array(count);
+    const ids = seriesIds;
+    const firstId = this.firstIds[at] as number;
+    if (firstId === NO_ID) {
+      const start = this.#listStarts[at] as number;
+      for (let i = 0; i < count; i++) ids[i] = this.#listedIds[start + i] as number;
+    } else {
+      const { steps } = this.shapeAt(at);
+      for (let i = 0; i < count; i++) ids[i] = Math.max(NO_ID, firstId + (steps[i] as number));
+    }
+    return ids;
   }
 
   get hasDeletions(): boolean {

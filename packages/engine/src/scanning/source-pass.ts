@@ -113,6 +113,7 @@ export class SourcePass {
   high = 0;
   /** The start of the range for each floor of the selection. */
   #lows: readonly number[] = [];
+  #greatestLow = 0;
   #base: bigint | undefined;
   readonly #buffer = new DecodeBuffer();
   readonly #collector = new RunCollector();
@@ -175,6 +176,7 @@ export class SourcePass {
     this.#lows = this.selection.floors.map((floor) =>
       clampedOffset(base, floor > from && !this.needsOnlyTimes ? floor : from),
     );
+    this.#greatestLow = this.#lows.reduce((greatest, low) => Math.max(greatest, low));
     this.high = clampedOffset(base, to);
   }
 
@@ -188,6 +190,11 @@ export class SourcePass {
   overlaps(at: number, first: number, last: number): boolean {
     const low = this.lowOf(at);
     return first <= this.high && last >= low && low <= this.high;
+  }
+
+  /** True if a span of the current era is within the range of every device, so that its rows need no check. */
+  covers(first: number, last: number): boolean {
+    return first >= this.#greatestLow && last <= this.high;
   }
 
   /** Begins a source, and returns memory for its columns. That of the previous source is reused. */
