@@ -15,22 +15,28 @@ export async function entryPlaces(
   deviceIds: Uint32Array,
   pacer: Pacer,
 ): Promise<EntryPlace[]> {
-  const places = new Map<number, Range & { deviceId: number | undefined }>();
-  let known: (Range & { deviceId: number | undefined }) | undefined;
+  const places: (Range & { deviceId: number | undefined })[] = [];
+  // Devices that come in the order of the file need no map and no sorting.
+  let byStart: Map<number, (typeof places)[number]> | undefined;
   for (let i = 0; i < deviceIds.length; i++) {
     if ((i + 1) % DEVICES_PER_STEP === 0) await pacer.pace();
     const deviceId = deviceIds[i] as number;
     const range = locator.indexOf(deviceId);
     if (range === undefined) continue;
-    // Neighbors in the order of the file share their pack.
-    if (known?.start !== range.start) known = places.get(range.start);
-    if (known === undefined)
-      places.set(range.start, { start: range.start, length: range.length, crc: range.crc, deviceId });
-    else if (known.deviceId !== deviceId) known.deviceId = undefined;
+    const { start, length, crc } = range;
+    const last = places.at(-1);
+    if (last !== undefined && start < last.start) byStart ??= new Map(places.map((place) => [place.start, place]));
+    const known = start === last?.start ? last : byStart?.get(start);
+    if (known === undefined) {
+      const place = { start, length, crc, deviceId };
+      places.push(place);
+      byStart?.set(start, place);
+    } else if (known.deviceId !== deviceId) known.deviceId = undefined;
   }
+  if (byStart === undefined) return places;
   const sorted: EntryPlace[] = [];
   // Sorting plain numbers needs no callback.
-  for (const start of new Float64Array(places.keys()).sort())
-    if (sorted.push(places.get(start) as EntryPlace) % DEVICES_PER_STEP === 0) await pacer.pace();
+  for (const start of new Float64Array(byStart.keys()).sort())
+    if (sorted.push(byStart.get(start) as EntryPlace) % DEVICES_PER_STEP === 0) await pacer.pace();
   return sorted;
 }

@@ -29,8 +29,13 @@ export interface ScanTools {
 export interface LoadedEntries {
   readonly indexes: DeviceIndexes;
   readonly packs: readonly Pack[];
-  /** The devices with blocks of their own, as positions in the selection. A large index is not loaded. */
-  readonly own: readonly { readonly at: number; readonly entry: IndexEntry | undefined }[];
+  readonly own: readonly OwnEntry[];
+}
+
+/** A device with blocks of its own, by its position in the selection. A large index is not loaded. */
+interface OwnEntry {
+  readonly at: number;
+  readonly entry: IndexEntry | undefined;
 }
 
 /** A data file, as a scan of many devices reads it. */
@@ -57,27 +62,29 @@ export class FileLayer implements Layer {
   /** Loads the entries of the pass's devices, some at a time. An entry of one device is loaded only up to `maxOwnBytes`. */
   *forEachEntry(pass: SourcePass, maxOwnBytes: number, use: (entries: LoadedEntries) => Steps): Steps {
     const { file } = this;
-    const { selection, isRead } = pass;
+    const { selection } = pass;
     const places = yield* waitFor(this.#tools.entriesOf(file, pass.deviceIds));
     const indexes = new DeviceIndexes(file, pass.request);
     for (let next = 0; next < places.length; ) {
-      const found: { readonly listings: readonly number[]; readonly entry: IndexEntry | undefined }[] = [];
+      const loaded: IndexEntry[] = [];
+      const listed: OwnEntry[] = [];
       indexes.clear();
       const end = Math.min(places.length, next + MAX_ENTRIES);
       for (; next < end && indexes.sizeBytes < INDEX_BYTES; next++) {
         const place = places[next] as EntryPlace;
-        const { deviceId, length } = place;
-        const listings = deviceId === undefined ? [] : selection.listingsOf(deviceId).filter((at) => isRead[at] === 1);
-        if (deviceId !== undefined && listings.length === 0) continue;
-        const isLarge = deviceId !== undefined && length > maxOwnBytes && file.cachedPack(place.start) === undefined;
-        found.push({ listings, entry: isLarge ? undefined : indexes.add(place) });
+        const { deviceId, start, length } = place;
+        const first = deviceId === undefined ? -1 : pass.firstRead(selection.positionOf(deviceId));
+        if (deviceId !== undefined && first < 0) continue;
+        const isLarge = deviceId !== undefined && length > maxOwnBytes && file.cachedPack(start) === undefined;
+        const entry = isLarge ? undefined : indexes.add(place);
+        if (entry !== undefined) loaded.push(entry);
+        for (let at = first; at >= 0; at = pass.firstRead(selection.nextListing?.[at] ?? -1))
+          listed.push({ at, entry });
       }
       if (!indexes.isLoaded) yield indexes.load();
-      const packs: Pack[] = [];
-      const own: LoadedEntries["own"][number][] = [];
-      for (const { listings, entry } of found)
-        if (entry?.pack !== undefined) packs.push(entry.pack);
-        else for (const at of listings) own.push({ at, entry });
+      // The entry of a single device may turn out to be a pack.
+      const packs = loaded.filter(({ pack }) => pack !== undefined).map(({ pack }) => pack as Pack);
+      const own = listed.filter(({ entry }) => entry?.pack === undefined);
       yield* use({ indexes, packs, own });
       yield;
     }

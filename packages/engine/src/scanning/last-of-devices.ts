@@ -151,7 +151,7 @@ export function* searchLastPoints(
   for (const [version, layer] of latestFirst(files, tools)) {
     yield;
     const { maxTime } = layer;
-    for (const [at, search] of searches.entries()) pass.isRead[at] = Number(search.needs(maxTime, version));
+    for (let at = 0; at < searches.length; at++) pass.isRead[at] = searches[at]?.needs(maxTime, version) ? 1 : 0;
     if (!pass.isRead.includes(1)) break;
     const file = files[version] as DataFile;
     yield* layer.forEachEntry(pass, MAX_INDEX_BYTES, (entries) =>

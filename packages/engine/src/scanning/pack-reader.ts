@@ -81,7 +81,7 @@ export class PackView {
     let isEmpty = true;
     for (let i = 0; i < width; i++) {
       const before = start > 0 ? (columns[start - width + i] as number) : i;
-      const column = pack.columnOf(member, ids[i] as number, before < 0 ? 0 : before);
+      const column = pack.columnOf(member, ids[i] as number, Math.max(0, before));
       isSame &&= column === before;
       isEmpty &&= column < 0;
       FOUND_COLUMNS[i] = column;

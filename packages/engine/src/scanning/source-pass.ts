@@ -163,6 +163,13 @@ export class SourcePass {
     return ids;
   }
 
+  /** From this position on, the first listing of its device that is read, or -1. */
+  firstRead(from: number): number {
+    let at = from;
+    while (at >= 0 && this.isRead[at] === 0) at = this.selection.nextListing?.[at] ?? -1;
+    return at;
+  }
+
   /** The id that a device has in runs. */
   idOf(at: number): number {
     return this.needsOnlyTimes ? at : (this.selection.requested[at] as number);
