@@ -12,6 +12,7 @@ import {
 import type { ScanTools } from "../scanning/file-layer.ts";
 import { isFleet, MergeMemory, SLICE_DEVICES, scanFleet, scanSlice } from "../scanning/fleet-scan.ts";
 import { IndexLocations } from "../scanning/index-locations.ts";
+import { ReadBuffer } from "../scanning/range-reads.ts";
 import { runSteps, type Steps, stepsOf } from "../scanning/source-pass.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
@@ -65,6 +66,8 @@ function scanMany(
 export function scanTools(limits: ReadLimits, pacer: Pacer): ScanTools {
   return {
     pacer,
+    indexBuffer: new ReadBuffer(),
+    bodyBuffer: new ReadBuffer(),
     entriesOf: (file, deviceIds) => file.entriesOf(deviceIds, pacer),
     scanAlone: (device, files, request) => scanOneDevice(device, files, request, limits, pacer),
   };

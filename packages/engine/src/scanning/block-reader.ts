@@ -12,7 +12,7 @@ import {
 import type { ScannedSeries } from "../scans.ts";
 import { deletionsOver, emptyColumns } from "../sources/source.ts";
 import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
-import { RangeReads } from "./range-reads.ts";
+import { RangeReads, type ReadBuffer } from "./range-reads.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import { filledRows, type SourcePass, type Steps } from "./source-pass.ts";
 
@@ -49,11 +49,11 @@ export class BlockReader {
   readonly #bodies: RangeReads;
   #plans: DevicePlan[] = [];
 
-  constructor(pass: SourcePass, file: ScannedFile, indexes: DeviceIndexes) {
+  constructor(pass: SourcePass, file: ScannedFile, indexes: DeviceIndexes, buffer: ReadBuffer) {
     this.#pass = pass;
     this.#file = file;
     this.#indexes = indexes;
-    this.#bodies = new RangeReads(file, pass.request);
+    this.#bodies = new RangeReads(file, pass.request, buffer);
   }
 
   /** The gaps count too: once they reach their limit, each further device would take a read of its own. */

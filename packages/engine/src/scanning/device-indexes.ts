@@ -1,7 +1,7 @@
 import { crc32c } from "@ringtide/common";
 import { BlockCursor, corrupt, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
 import type { DevicesRequest } from "../scans.ts";
-import { RangeReads } from "./range-reads.ts";
+import { RangeReads, type ReadBuffer } from "./range-reads.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
 /** A part of a file's index: the blocks of one device, or a pack, which its members share. */
@@ -20,9 +20,9 @@ export class DeviceIndexes {
   readonly #unread: IndexEntry[] = [];
   #packBytes = 0;
 
-  constructor(file: ScannedFile, request: DevicesRequest) {
+  constructor(file: ScannedFile, request: DevicesRequest, buffer: ReadBuffer) {
     this.#file = file;
-    this.#reads = new RangeReads(file, request);
+    this.#reads = new RangeReads(file, request, buffer);
   }
 
   get isLoaded(): boolean {

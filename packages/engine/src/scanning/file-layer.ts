@@ -6,6 +6,7 @@ import { BlockReader } from "./block-reader.ts";
 import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
 import type { CapturedDevice } from "./device-queue.ts";
 import { PackViews, readPacks } from "./pack-reader.ts";
+import type { ReadBuffer } from "./range-reads.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import { isOutput, type Layer, type SourcePass, type Steps, stepsOf } from "./source-pass.ts";
 
@@ -16,9 +17,11 @@ const INDEX_BYTES = 2 * 1024 * 1024;
 const MAX_ENTRIES = 4096;
 const DEVICES_PER_STEP = 64;
 
-/** What the scans of a replica and those of a task have in common. */
+/** What the scans of a replica and those of a task have in common. Each scan has its own. */
 export interface ScanTools {
   readonly pacer: Pacer;
+  readonly indexBuffer: ReadBuffer;
+  readonly bodyBuffer: ReadBuffer;
   /** See `DataFile.entriesOf`. */
   entriesOf(file: ScannedFile, deviceIds: Uint32Array): Promise<readonly EntryPlace[]>;
   /** See `scanOneDevice`. */
@@ -64,7 +67,7 @@ export class FileLayer implements Layer {
     const { file } = this;
     const { selection } = pass;
     const places = yield* waitFor(this.#tools.entriesOf(file, pass.deviceIds));
-    const indexes = new DeviceIndexes(file, pass.request);
+    const indexes = new DeviceIndexes(file, pass.request, this.#tools.indexBuffer);
     for (let next = 0; next < places.length; ) {
       const loaded: IndexEntry[] = [];
       const listed: OwnEntry[] = [];
@@ -93,7 +96,7 @@ export class FileLayer implements Layer {
   *#readEntries(pass: SourcePass, views: PackViews, { indexes, packs, own }: LoadedEntries): Steps {
     yield* readPacks(pass, views, this.file, packs);
     if (own.length === 0) return;
-    const blocks = new BlockReader(pass, this.file, indexes);
+    const blocks = new BlockReader(pass, this.file, indexes, this.#tools.bodyBuffer);
     const alone: number[] = [];
     for (const [i, { at, entry }] of own.entries()) {
       if (entry === undefined || !blocks.add(at, entry)) alone.push(at);

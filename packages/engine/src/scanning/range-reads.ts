@@ -18,11 +18,16 @@ export const CONCURRENT_READS = 4;
 /** Dashboards read the same few devices repeatedly. A larger scan would evict everything else from the cache. */
 const MAX_CACHED_DEVICES = 256;
 
+/** Memory that the reads of a scan use one after another. A new buffer for each would cost as much as the read. */
+export class ReadBuffer {
+  bytes = new Uint8Array(0);
+}
+
 /** Collects byte ranges of a data file, and reads them into one buffer. Nearby ranges share a read. */
 export class RangeReads {
   readonly #file: ScannedFile;
+  readonly #buffer: ReadBuffer;
   readonly #isCached: boolean;
-  bytes = new Uint8Array(0);
   /** The size of the ranges, without the gaps between them. */
   wantedBytes = 0;
   #gapBytes = 0;
@@ -30,9 +35,14 @@ export class RangeReads {
   readonly #spanOf: Span[] = [];
   readonly #starts: number[] = [];
 
-  constructor(file: ScannedFile, { devices }: Pick<DevicesRequest, "devices">) {
+  constructor(file: ScannedFile, { devices }: Pick<DevicesRequest, "devices">, buffer: ReadBuffer) {
     this.#file = file;
+    this.#buffer = buffer;
     this.#isCached = devices.length <= MAX_CACHED_DEVICES;
+  }
+
+  get bytes(): Uint8Array {
+    return this.#buffer.bytes;
   }
 
   /** What `load` would read, including the gaps. */
@@ -63,7 +73,7 @@ export class RangeReads {
       span.at = sizeBytes;
       sizeBytes += span.end - span.start;
     }
-    if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
+    if (sizeBytes > this.bytes.length) this.#buffer.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
     await forEachConcurrently(this.#spans, CONCURRENT_READS, ({ start, end, at }) => {
       const into = this.bytes.subarray(at, at + end - start);
       return this.#isCached ? this.#file.readCached(start, into) : this.#file.readInto(start, into);
