@@ -76,6 +76,8 @@ class LatestRows {
   readonly #needsAll: Uint8Array;
   /** For rows in memory. */
   readonly #addresses: Float64Array;
+  /** The earliest of the rows that the pass's devices had when they were chosen, rounded to a double. */
+  #earliest = 0;
 
   constructor(selection: Selection, request: DevicesRequest, takesPartialRows: boolean) {
     const { length } = selection.deviceIds;
@@ -115,12 +117,16 @@ class LatestRows {
   selectEndingBy(time: bigint): boolean {
     const { isRead } = this.pass;
     const end = Number(time);
+    let earliest = Number.POSITIVE_INFINITY;
     for (let at = 0; at < isRead.length; at++) {
-      const isOpen =
-        this.#versions[at] === NO_VERSION ||
-        (this.#eras[at] as number) * ERA_TICKS + (this.#offsets[at] as number) <= end;
-      isRead[at] = isOpen && this.isLeft[at] === 0 && this.#selection.deviceIds[at] !== 0 ? 1 : 0;
+      const latest =
+        this.#versions[at] === NO_VERSION
+          ? Number.NEGATIVE_INFINITY
+          : (this.#eras[at] as number) * ERA_TICKS + (this.#offsets[at] as number);
+      isRead[at] = latest <= end && this.isLeft[at] === 0 && this.#selection.deviceIds[at] !== 0 ? 1 : 0;
+      if (isRead[at] === 1 && latest < earliest) earliest = latest;
     }
+    this.#earliest = earliest;
     return isRead.includes(1);
   }
 
@@ -129,6 +135,8 @@ class LatestRows {
     for (const { at } of own) this.isLeft[at] = 1;
     for (const pack of packs) {
       const era = Number(pack.base / ERA_SPAN);
+      // One device with a wrong clock makes its whole file seem recent.
+      if (era * ERA_TICKS + pack.lastTime < this.#earliest) continue;
       for (const { members } of this.#views.of(pack))
         for (let i = 0; i < members.count; i++)
           this.#offer(members.ids[i] as number, era, pack.lastTimes[members.from[i] as number] as number, version);
