@@ -19,7 +19,7 @@ import { ScanSplitter } from "./tasks/split.ts";
 /** The last points of up to this many devices are cached by device. Those of more would evict the indexes. */
 export const CACHED_LAST_DEVICES = 256;
 /** The size of a slice whose last points are searched together; see `forEachSlice`. */
-const LAST_LOOKUPS = 4096;
+const LAST_LOOKUPS = 8192;
 
 export interface ReaderOptions extends ReadableReplica {
   readonly lastValues: LastValues;
