@@ -36,6 +36,10 @@ it.each([
   ["max_value(s) FROM root.g.*", [9, 5, 9, 3], [9], 1],
   ["min_value(s) FROM root.g.*", [9, 5, 9, 3], [3], 3],
   ["max_value(s) FROM root.g.* GROUP BY ([0, 4), 2ms)", [4, 3, 9, 5], [4, 9], 2],
+  ["first_value(s) FROM root.g.*", [4, 3, 9, 5], [4], 1],
+  ["min_time(s) FROM root.g.* GROUP BY ([0, 4), 2ms)", [4, 3, 9, 5], [0n, 2n], 2],
+  ["last_value(s) FROM root.g.* GROUP BY ([0, 4), 2ms)", [4, 3, 9, 5], [3, 5], 4],
+  ["first_value(s) FROM root.g.* WHERE s > 4", [4, 3, 9, 5], [9], 1],
   ["max_value(s), count(s) FROM root.g.*", [3, 9, 5, 9], [16n], 4],
   ["count(s) FROM root.g.* WHERE s > 4", [3, 9, 4, 9], [8n], 2],
 ])("%s reads only the packs that can change it", async (sql, written, values, batches) => {
@@ -52,6 +56,20 @@ it.each([
   ["count(s) FROM root.g.* WHERE s >= 0", DOUBLE, [-0, Number.NaN], 4n],
 ] as const)("%s keeps values that only seem equal (%#)", async (sql, type, written, value) => {
   expect((await run(sql, type, written)).values).toEqual([value]);
+});
+
+it("reads a pack whose first or last time equals that of the result, because the greatest value wins", async () => {
+  const engines = await openEngines();
+  const devices = devicesOfGroup(12);
+  for (const [file, value] of [1, 7, 3].entries()) {
+    for (const device of devices.slice(4 * file, 4 * file + 4))
+      write(engines, device, 5n, ["s", DOUBLE, [value, value]]);
+    await engines.flush();
+  }
+  for (const call of ["first_value", "last_value"]) {
+    const sql = `SELECT ${call}(s) FROM root.g.* GROUP BY ([0, 10), 10ms) ALIGN BY TAGS()`;
+    expect((await clusterOf(engines).rows(sql)).rows.map(({ values }) => values.at(-1))).toEqual([7]);
+  }
 });
 
 it("finds a NaN beside values that do not pass", async () => {

@@ -36,6 +36,7 @@ it.each([
   ["batch-mixes-eras", SOURCES, "eras apart"],
   ["bounds-hide-a-zero", BOUNDS, "only seem equal"],
   ["bounds-hide-a-large-integer", BOUNDS, "only seem equal"],
+  ["bounds-hide-a-tied-point", BOUNDS, "the greatest value wins"],
   ["last-row-ignores-a-null", LAST_ROWS, "that the row lacks"],
   ["last-row-ignores-deletions", LAST_ROWS, "respect a deletion"],
   ["last-row-ignores-ttl", LAST_ROWS, "respect a deletion"],

@@ -30,6 +30,13 @@ export interface WindowSpan {
   readonly last: bigint;
 }
 
+/** Bounds for the times of some rows, as offsets from `base`. */
+export interface TimeBounds {
+  readonly base: bigint;
+  readonly first: number;
+  readonly last: number;
+}
+
 export interface Accumulator {
   /** The memory of each cell. Anything more is charged through `Hold`. */
   readonly cellBytes: number;
@@ -49,8 +56,8 @@ export interface Accumulator {
   update(rows: InputRows): void;
   /** The statistics describe at least one point. */
   updateFromStatistics?(cell: number, base: bigint, statistics: ColumnStatistics): void;
-  /** True if no points within these statistics can change the cell. */
-  ignores?(cell: number, statistics: ColumnStatistics): boolean;
+  /** True if no points within these statistics and times can change the cell. */
+  ignores?(cell: number, statistics: ColumnStatistics, times: TimeBounds): boolean;
   state?(cells: Uint32Array): CellStates;
   merge?(state: CellStates, cells: Uint32Array): void;
   /** Makes the cells empty again. */

@@ -7,6 +7,7 @@ import {
   type Hold,
   InputAccumulators,
   InputRows,
+  type TimeBounds,
   type WindowSpan,
 } from "./accumulator.ts";
 import { accumulate, type Finish } from "./aggregates.ts";
@@ -74,9 +75,10 @@ export class Accumulators {
     return !this.#combinesColumns && this.#all.every((accumulator) => accumulator.ignores !== undefined);
   }
 
-  /** True if no points of the input within these statistics can change the cell. Requires `mayIgnoreRows`. */
-  ignores(input: number, cell: number, statistics: ColumnStatistics): boolean {
-    return (this.#ofColumn[input]?.all ?? []).every((accumulator) => accumulator.ignores?.(cell, statistics) === true);
+  /** True if no points of the input within these statistics and times can change the cell. Requires `mayIgnoreRows`. */
+  ignores(input: number, cell: number, statistics: ColumnStatistics, times: TimeBounds): boolean {
+    const own = this.#ofColumn[input]?.all ?? [];
+    return own.every((accumulator) => accumulator.ignores?.(cell, statistics, times) === true);
   }
 
   /** True if a call needs the first or the last value of statistics. */

@@ -15,7 +15,14 @@ import {
   storedType,
   valueAt,
 } from "@ringtide/tsfile";
-import { type Accumulator, type CellStates, type Hold, type InputRows, SUMMED_ROWS } from "./accumulator.ts";
+import {
+  type Accumulator,
+  type CellStates,
+  type Hold,
+  type InputRows,
+  SUMMED_ROWS,
+  type TimeBounds,
+} from "./accumulator.ts";
 import { doublesOf, halvesOf, NumberWriter, remainderAt, roundedAt } from "./numbers.ts";
 import { comesBefore, comparerOf } from "./order.ts";
 
@@ -530,6 +537,15 @@ export class EndPoint extends Selector {
   protected prefersCandidate(cell: number, text: string): boolean {
     const order = this.sign * this.compareTime(cell) || this.compareNumber(cell);
     return order === 0 ? text > this.textOf(cell) : order > 0;
+  }
+
+  /** A point with the same time may have a greater value. An empty cell must get its row. */
+  ignores(cell: number, _statistics: ColumnStatistics, { base, first, last }: TimeBounds): boolean {
+    if (this.numbers[cell * POINT_WIDTH + IS_SET] !== 1) return false;
+    candidate[TIME_BASE] = Number(base);
+    candidate[TIME_OFFSET] = this.sign > 0 ? last : first;
+    const order = this.sign * this.compareTime(cell);
+    return order < 0 || (order === 0 && !this.keepsValues);
   }
 
   update({ column, times: { base, offsets }, runs }: InputRows): void {

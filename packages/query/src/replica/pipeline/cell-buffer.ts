@@ -1,5 +1,6 @@
 /* Aggregates the batches of a scan. The event loop and the tasks of worker threads both use it. */
 import type { Runs, ScanBatch, ScanRequest, StatisticsBatch, StatisticsOf } from "@ringtide/engine";
+import type { TimeBounds } from "../../functions/accumulator.ts";
 import { Accumulators } from "../../functions/accumulators.ts";
 import type { Fragment } from "../../model.ts";
 import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
@@ -92,13 +93,9 @@ export class CellBuffer {
     };
   }
 
-  /** False if no rows within these bounds can change a cell of the partition, such as its maximum. */
-  #mayChange(
-    shape: AggregatedShape,
-    partition: number,
-    statisticsOf: StatisticsOf,
-    { base, first, last }: { readonly base: bigint; readonly first: number; readonly last: number },
-  ): boolean {
+  /** False if no rows within these bounds can change a cell of the partition, such as its maximum or its first point. */
+  #mayChange(shape: AggregatedShape, partition: number, statisticsOf: StatisticsOf, times: TimeBounds): boolean {
+    const { base, first, last } = times;
     const aggregation = this.aggregationOf(shape);
     const { accumulators } = aggregation;
     if (!accumulators.mayIgnoreRows) return true;
@@ -108,9 +105,10 @@ export class CellBuffer {
     if (to - from > MAX_COMPARED_CELLS) return true;
     for (let input = 0; input < shape.selected; input++) {
       const statistics = statisticsOf(input);
-      for (let window = from; window < to; window++)
-        if (statistics === undefined || !accumulators.ignores(input, aggregation.cellOf(partition, window), statistics))
-          return true;
+      for (let window = from; window < to; window++) {
+        const cell = aggregation.cellOf(partition, window);
+        if (statistics === undefined || !accumulators.ignores(input, cell, statistics, times)) return true;
+      }
     }
     return false;
   }

@@ -178,6 +178,13 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     what: "a pack is skipped although its INT64 differs beyond 2^53",
   },
   {
+    name: "bounds-hide-a-tied-point",
+    file: "packages/query/src/functions/array-accumulators.ts",
+    pattern: "(order === 0 && !this.keepsValues)",
+    replacement: "order === 0",
+    what: "a pack is skipped although it has a greater value at the time of the first or last point",
+  },
+  {
     name: "last-row-ignores-a-null",
     file: `${SCANNING}/last-rows.ts`,
     pattern: "partial.length === 0 ||",
