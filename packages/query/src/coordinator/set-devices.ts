@@ -1,12 +1,13 @@
 /* The devices of the rows of tag sets, as numbers: their names and tags, and the order of their names across groups. */
 
-import { firstWhere, RingtideError } from "@ringtide/common";
-import { type DeviceTags, rowNumbers, TagColumn, type TaggedRows, valuesIn } from "@ringtide/tsfile";
+import { RingtideError } from "@ringtide/common";
+import { type DeviceTags, TagColumn, type TaggedRows, valuesIn } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { batchBytes } from "../columns.ts";
+import { GrowingOrder } from "../growing-order.ts";
 import type { SetsMessage } from "../model.ts";
 import { comparePaths } from "../series.ts";
-import { sortOrder, type Work } from "../work.ts";
+import type { Work } from "../work.ts";
 
 /** A string and its entry in a list, besides its characters. */
 const TEXT_BYTES = 40;
@@ -165,7 +166,7 @@ export class DeviceRanks {
   readonly #entries = new Map<readonly string[], Map<number, number>>();
   readonly #entriesOfRows = new WeakMap<SetsMessage, Uint32Array>();
   readonly #names: string[] = [];
-  #order = new Uint32Array(0);
+  readonly #order = new GrowingOrder((a, b) => comparePaths(this.#names[a] as string, this.#names[b] as string));
   #ranks = new Uint32Array(0);
 
   /** False if it holds on to lists that these messages have replaced, or is full. */
@@ -181,9 +182,12 @@ export class DeviceRanks {
 
   /** Ranks the devices of these rows, and returns for each message the entries of its rows. */
   *add(parts: readonly SetRows[]): Work<Uint32Array[]> {
-    const known = this.#names.length;
     const entries = parts.map((part) => this.#entriesOfRows.get(part.message) ?? this.#list(part));
-    if (this.#names.length > known) yield* this.#rank(known);
+    if (this.#names.length === this.#ranks.length) return entries;
+    const order = yield* this.#order.of(this.#names.length);
+    const ranks = new Uint32Array(order.length);
+    for (let rank = 0; rank < order.length; rank++) ranks[order[rank] as number] = rank;
+    this.#ranks = ranks;
     return entries;
   }
 
@@ -203,36 +207,5 @@ export class DeviceRanks {
     this.#entries.set(devices, ofDevices);
     this.#entriesOfRows.set(message, entries);
     return entries;
-  }
-
-  /** Sorts the entries from `known` on, and merges them into the order. */
-  *#rank(known: number): Work<void> {
-    const names = this.#names;
-    const added = rowNumbers(known, names.length);
-    yield* sortOrder(added, (a, b) => comparePaths(names[a] as string, names[b] as string));
-    const before = this.#order;
-    const order = new Uint32Array(names.length);
-    let from = 0;
-    for (let at = 0; at < added.length; at++) {
-      const entry = added[at] as number;
-      const to = this.#firstAfter(names[entry] as string, from);
-      for (; from < to; from++) order[from + at] = before[from] as number;
-      order[to + at] = entry;
-    }
-    order.set(before.subarray(from), from + added.length);
-    const ranks = new Uint32Array(order.length);
-    for (let rank = 0; rank < order.length; rank++) ranks[order[rank] as number] = rank;
-    this.#order = order;
-    this.#ranks = ranks;
-  }
-
-  /** Searches the order in growing steps, because the place of the next name is usually near. */
-  #firstAfter(name: string, from: number): number {
-    const order = this.#order;
-    const isAfter = (at: number): boolean => (this.#names[order[at] as number] as string) > name;
-    let low = from;
-    let step = 1;
-    for (; low + step <= order.length && !isAfter(low + step - 1); step *= 2) low += step;
-    return firstWhere(low, Math.min(order.length, low + step - 1), isAfter);
   }
 }

@@ -12,9 +12,9 @@ import { type DeviceKind, kindBytes, RowKinds, storedSeries } from "./device-kin
 import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
 import { DEVICES_PER_STEP, DeviceRows, type RowsView, type StoredTags, sharedRows } from "./device-rows.ts";
 import { DeviceWalk } from "./device-walk.ts";
-import { joined, rowsAt } from "./growing-order.ts";
 import { neededMeasurements, type ReplicaContext } from "./resolve.ts";
 import { type ColumnSource, columnOf, encodedColumn, type RowColumn, tagSetSource } from "./row-columns.ts";
+import { joined, rowsAt } from "./row-lists.ts";
 import {
   type DeviceList,
   isReusable,

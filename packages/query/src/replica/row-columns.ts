@@ -2,10 +2,10 @@
 
 import type { Steps } from "@ringtide/common";
 import { withRoom } from "@ringtide/common";
+import { GrowingOrder } from "../growing-order.ts";
 import { comparePaths } from "../series.ts";
 import { markedValue, type TagSet, tagSetOf } from "../set-batch.ts";
 import { DEVICES_PER_STEP, type DeviceRows } from "./device-rows.ts";
-import { GrowingOrder } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type Tagged, tagOf } from "./series-tags.ts";
 

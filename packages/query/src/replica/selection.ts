@@ -10,9 +10,9 @@ import { type DeviceKind, kindBytes, RowKinds, type SelectedRows } from "./devic
 import { type DevicePaths, devicePathsOf } from "./device-paths.ts";
 import { type RowsView, sharedRows } from "./device-rows.ts";
 import { DEVICE_BYTES, DeviceWalk, maxListed } from "./device-walk.ts";
-import { joined, rowsAt } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { neededMeasurements } from "./resolve.ts";
+import { joined, rowsAt } from "./row-lists.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {

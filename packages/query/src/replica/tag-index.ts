@@ -10,9 +10,9 @@ import { tagSetOf, valuesOfSet } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
 import { DevicePaths } from "./device-paths.ts";
 import { type DeviceRows, FEW_DEVICES, type RowsView, SMALL_SHARE, sharedRows } from "./device-rows.ts";
-import { joined } from "./growing-order.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { columnOf, encodedColumn, NO_CODE, NO_ROW, type RowColumn, storeColumn, tagSetSource } from "./row-columns.ts";
+import { joined } from "./row-lists.ts";
 import { type Tagged, tagOf } from "./series-tags.ts";
 import { BATCH_SIZE, TagChoice } from "./tag-choice.ts";
 

@@ -21,7 +21,7 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
 import type { Work } from "../../work.ts";
-import { rowsAt } from "../growing-order.ts";
+import { rowsAt } from "../row-lists.ts";
 import type { Layout, PlannedShape, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
 import { KEY_BYTES, RowKeys } from "./row-keys.ts";

@@ -15,9 +15,9 @@ import {
 import type { PartitionTags } from "../../messages.ts";
 import type { SetsMessage, SetsOperation } from "../../model.ts";
 import { UnencodedSets } from "../../wire/sets.ts";
-import { rowsAt } from "../growing-order.ts";
 import { type Members, tagOfMember } from "../members.ts";
 import type { ReplicaContext } from "../resolve.ts";
+import { rowsAt } from "../row-lists.ts";
 import type { Encoder, Layout, ResultBatch } from "./model.ts";
 import { maxMessageBytes } from "./pass.ts";
 

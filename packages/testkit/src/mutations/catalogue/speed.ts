@@ -305,9 +305,9 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "new-devices-rank-last",
-    file: SET_DEVICES,
-    pattern: "this.#firstAfter(names[entry] as string, from)",
-    replacement: "before.length",
+    file: "packages/query/src/growing-order.ts",
+    pattern: "this.#firstAfter(item, known, from)",
+    replacement: "known.length",
     what: "among rows of one time, the devices of a later message follow the others",
   },
   {

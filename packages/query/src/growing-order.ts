@@ -1,8 +1,6 @@
-/* Lists of numbers, such as the rows of a table of devices. */
-
-import { firstWhere, type Steps } from "@ringtide/common";
+import { firstWhere } from "@ringtide/common";
 import { rowNumbers } from "@ringtide/tsfile";
-import { sortOrder } from "../work.ts";
+import { sortOrder, type Work } from "./work.ts";
 
 const SEARCHES_PER_STEP = 256;
 
@@ -23,7 +21,7 @@ export class GrowingOrder {
   }
 
   /** Returns the first `count` items in order. Later ones may be among them. */
-  *of(count: number): Steps<Uint32Array> {
+  *of(count: number): Work<Uint32Array> {
     const known = this.#sorted;
     if (known.length >= count) return known;
     const added = rowNumbers(known.length, count);
@@ -33,34 +31,26 @@ export class GrowingOrder {
     return sorted;
   }
 
-  *#merge(known: Uint32Array, added: Uint32Array): Steps<Uint32Array> {
+  *#merge(known: Uint32Array, added: Uint32Array): Work<Uint32Array> {
     const merged = new Uint32Array(known.length + added.length);
     let from = 0;
     for (let at = 0; at < added.length; at++) {
       const item = added[at] as number;
-      const to = firstWhere(from, known.length, (place) => this.#compare(known[place] as number, item) > 0);
-      if (to > from) merged.set(known.subarray(from, to), from + at);
+      const to = this.#firstAfter(item, known, from);
+      for (; from < to; from++) merged[from + at] = known[from] as number;
       merged[to + at] = item;
-      from = to;
       if ((at + 1) % SEARCHES_PER_STEP === 0) yield;
     }
     merged.set(known.subarray(from), from + added.length);
     return merged;
   }
-}
 
-export function rowsAt(rows: Uint32Array, positions: Uint32Array): Uint32Array {
-  const taken = new Uint32Array(positions.length);
-  for (let at = 0; at < taken.length; at++) taken[at] = rows[positions[at] as number] as number;
-  return taken;
-}
-
-export function joined(lists: readonly Uint32Array[]): Uint32Array {
-  const all = new Uint32Array(lists.reduce((count, { length }) => count + length, 0));
-  let count = 0;
-  for (const list of lists) {
-    all.set(list, count);
-    count += list.length;
+  /** Searches in growing steps, because the place of the next item is near if there are many. */
+  #firstAfter(item: number, known: Uint32Array, from: number): number {
+    const isAfter = (place: number): boolean => this.#compare(known[place] as number, item) > 0;
+    let low = from;
+    let step = 1;
+    for (; low + step <= known.length && !isAfter(low + step - 1); step *= 2) low += step;
+    return firstWhere(low, Math.min(known.length, low + step - 1), isAfter);
   }
-  return all;
 }
