@@ -175,7 +175,7 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
     isAggregated ? terms.aggregate(isByLevel) : terms.rowItem(),
   );
   if (holds && isAggregated && dice.chance(0.3)) items.push("rate(@kwh)");
-  if (dice.chance(0.1)) items.push(isAggregated ? "avg(@temp*@kw)" : "@temp*1.5+32");
+  if (dice.chance(0.1)) items.push(isAggregated ? `avg(${productOf(source, machines)})` : "@temp*1.5+32");
   const selectsAll = dice.chance(0.05) && source.wildcard === "" && !source.from.endsWith("**");
   // Spaces do not change the name of a column, and results are compared by name.
   const distinct = [...new Map(items.map((item) => [item.replaceAll(" ", ""), item])).values()];
@@ -194,6 +194,14 @@ export function randomDevicesStatement(dice: Dice, machines: Machines): DevicesS
     isDescending: hasTime && dice.chance(0.2),
     page: hasTime && !holds && dice.chance(0.2) ? { limit: 1 + dice.below(8), offset: dice.below(3) } : undefined,
   };
+}
+
+/** For a machine alone that lacks an operand, `temp*kw` is a wildcard, so the other operand would add no rows. */
+function productOf({ devices }: Source, { series }: Machines): string {
+  const operands = series.filter(
+    ({ device, measurement }) => devices.includes(device) && ["temp", "kw"].includes(measurement),
+  );
+  return operands.length === 2 * devices.length ? "@temp*@kw" : "@temp * @kw";
 }
 
 /** A wildcard for the machine would be ambiguous beside an operator without spaces. */
