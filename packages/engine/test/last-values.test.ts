@@ -70,3 +70,18 @@ it("the cached last points of a pack obey later deletions and TTLs", async () =>
   expect(await lastTimes()).toEqual([1n, 3n]);
   expect(await lastTimes(2n)).toEqual([undefined, 3n]);
 });
+
+it("the cached last points of a pack expire before a later point of another series", async () => {
+  const host = await start();
+  const devices = [DEVICE, "root.sg.other"];
+  const series = ["early", "late"].map((measurement) => ({ measurement, type: DataType.DOUBLE }));
+  for (const device of devices)
+    insert(
+      host,
+      block(device, [1n, 5n], ["early", DataType.DOUBLE, [1, undefined]], ["late", DataType.DOUBLE, [2, 3]]),
+    );
+  await host.flushMemtable();
+  const request = { devices, seriesOf: () => series, range: ALWAYS, signal: new AbortController().signal };
+  const [lasts = []] = await lastOf(host.engine, { ...request, floors: [{ path: "root", from: 2n }] });
+  expect(Array.from(lasts)).toEqual([undefined, { time: 5n, value: 3 }]);
+});

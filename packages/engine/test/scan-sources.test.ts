@@ -193,6 +193,31 @@ it("sees no row that arrives after its start, and all that leave the memory mean
   expect(found).toEqual(expected);
 });
 
+it.each(["memory", "files"])(
+  "keeps its state while series are dropped and compacted, with most rows in %s",
+  async (place) => {
+    const fleet = await openFleet();
+    fleet.write([15], [FIRST], ["b"]);
+    await fleet.host.flushMemtable();
+    fleet.write(place === "memory" ? range(100, 900) : [100]);
+    const { host } = fleet;
+    const expected = fleet.expected();
+    let batches = 0;
+    const release = host.engine.hold();
+    const found = await fleet.read({ isUnordered: true }, async () => {
+      if (batches++ > 0) return;
+      fleet.delete(FIRST, "a", 20n);
+      expect(host.apply({ kind: "deleteSeries", patterns: [`${SECOND}.a`, `${THIRD}.*`] }).ok).toBe(true);
+      fleet.write([10, 100], [SECOND, THIRD], ["b", "a"]);
+      await host.flushMemtable();
+      await host.compact(host.engine.files().map(({ index }) => index));
+    });
+    release();
+    expect(batches).toBeGreaterThan(2);
+    expect(found).toEqual(expected);
+  },
+);
+
 it("tells devices apart that have different series in one column", async () => {
   const fleet = new Fleet(await start());
   fleet.write([1], DEVICES.slice(0, 2));

@@ -156,8 +156,8 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "cached-last-point-ignores-ttl",
     file: "packages/engine/src/scanning/last-of-devices.ts",
-    pattern: "if (at < 0 || !search.isLater(i, end, version)) continue;",
-    replacement: "if (at < 0 || (end >= device.from && !search.isLater(i, end, version))) continue;",
+    pattern: "times === undefined || search.isLater(i, time, version)",
+    replacement: "true",
     what: "the cached last point of a pack is returned although it has expired since",
   },
   {
