@@ -11,7 +11,14 @@ import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SIM_SECRET, seedAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
-import { lockedOutMember, membersOf, printedSecret, SECRET_PATH, storedSecrets } from "./secret-files.ts";
+import {
+  lockedOutMember,
+  membersOf,
+  printedSecret,
+  SECRET_PATH,
+  storedSecrets,
+  strandedNodes,
+} from "./secret-files.ts";
 
 const STARTS = ["new cluster", "upgrade with a secret", "upgrade without a secret"] as const;
 const KINDS: readonly FaultKind[] = [
@@ -77,6 +84,7 @@ class SecretRun {
     for (const [kind, count] of nemesis.counts) this.#coverage.add(kind, count);
     await this.writers.stop();
     for (const node of this.#older) this.#upgrade(node);
+    for (const node of strandedNodes(cluster)) this.#restartWithSecret(node);
     await settle(cluster);
     const secret = await this.#untilOneSecret();
     for (const node of cluster.nodes) await this.writers.requireRows(node, this.writers.acknowledged);
@@ -137,6 +145,14 @@ class SecretRun {
 
   #upgrade(node: SimNode): void {
     this.#say(`${node.name} is upgraded`);
+    if (node.state !== "off" && node.state !== "failed") node.kill();
+    node.start();
+  }
+
+  /** With the current secret, a removed node learns of its removal. */
+  #restartWithSecret(node: SimNode): void {
+    this.#note("removed node with a retired secret");
+    this.#copySecretTo(node);
     if (node.state !== "off" && node.state !== "failed") node.kill();
     node.start();
   }

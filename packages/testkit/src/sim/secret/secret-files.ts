@@ -34,21 +34,31 @@ export function membersOf(cluster: SimCluster): readonly SimNode[] {
   );
 }
 
+function acceptsCalls(secrets: Secrets, { callingId }: Secrets): boolean {
+  if (callingId === undefined) return secrets.isOpen;
+  return secrets.accepted.some(({ value }) => secretIdOf(value) === callingId);
+}
+
+/** The nodes that have missed their removal, and cannot be told because a member has retired their secret. */
+export function strandedNodes(cluster: SimCluster): readonly SimNode[] {
+  const members = membersOf(cluster);
+  const ofMembers = members.flatMap((member) => storedSecrets(member) ?? []);
+  return cluster.nodes.filter((node) => {
+    const own = storedSecrets(node);
+    return own !== undefined && !members.includes(node) && ofMembers.some((secrets) => !acceptsCalls(secrets, own));
+  });
+}
+
 /** Returns a violation unless every member, as it would start from its disk now, accepts the calls of every other. */
 export function lockedOutMember(cluster: SimCluster): Violation | undefined {
   const members = membersOf(cluster).map((node) => ({ name: node.name, secrets: storedSecrets(node) }));
   for (const caller of members)
     for (const { name, secrets } of members) {
       if (secrets === undefined || caller.secrets === undefined) continue;
-      const { callingId } = caller.secrets;
-      const accepts =
-        callingId === undefined
-          ? secrets.isOpen
-          : secrets.accepted.some(({ value }) => secretIdOf(value) === callingId);
-      if (!accepts)
+      if (!acceptsCalls(secrets, caller.secrets))
         return new Violation(
           "no member is locked out",
-          `${caller.name} calls with ${callingId ?? "the old protocol"}, which ${name} does not accept`,
+          `${caller.name} calls with ${caller.secrets.callingId ?? "the old protocol"}, which ${name} does not accept`,
         );
     }
   return undefined;
