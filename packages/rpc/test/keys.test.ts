@@ -52,6 +52,7 @@ it("a caller sends nothing to a server that presents a certificate instead of th
       const socket = new TLSSocket(tcp, { isServer: true, ...material });
       socket.on("data", (bytes: Buffer) => {
         receivedBytes += bytes.length;
+        socket.destroy();
       });
       closed = new Promise((resolve) => socket.on("close", resolve).on("error", resolve));
     }),

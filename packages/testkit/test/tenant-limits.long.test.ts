@@ -8,6 +8,7 @@ import { checkTenantCounts } from "../src/sim/quiet-point.ts";
 const KIB = 1024;
 const MAX_SERIES = 220;
 const LOW_WATER_BYTES = 4096 * KIB;
+const CREATE_TEMPLATE = "CREATE TEMPLATE t (x FLOAT, y FLOAT)";
 
 const insert = (device: string, name = "s") => `INSERT INTO ${device}(time, ${name}) VALUES (2, 2)`;
 const wide = (device: string, count: number) => {
@@ -33,7 +34,6 @@ async function started(options: Parameters<typeof backingUp>[0]) {
       session.execute(insert(`${tenant}.cars.c${round}`, "x")),
       session.execute(`SELECT s INTO ${tenant}.into${round}(s) FROM ${DEVICES[0]}`),
     ].map(refusal);
-  await at.sql("CREATE TEMPLATE t (x FLOAT, y FLOAT)");
   return { ...at, tablet, writeEach, all: (writes: Promise<string>[]) => at.during(Promise.all(writes)) };
 }
 
@@ -54,7 +54,7 @@ describe("series", () => {
       ...Array(4).fill(rejected),
       ...Array(4).fill("no error"),
     ]);
-    await sql("SET TEMPLATE t TO root.a.cars", "SET TEMPLATE t TO root.b.cars");
+    await sql(CREATE_TEMPLATE, "SET TEMPLATE t TO root.a.cars", "SET TEMPLATE t TO root.b.cars");
     expect(await all([...writeEach("root.a"), ...writeEach("root.b")])).toEqual([
       ...Array(6).fill(rejected),
       ...Array(6).fill("no error"),
@@ -161,7 +161,7 @@ describe("disk", () => {
   it("the tenant with most of the data is rejected once a majority is short of space, and resumes", async () => {
     const { sql, rows, writeEach, tablet, all, leaveFree, problems } = await withBigTenant(3);
     await leaveFree(SHORT_BYTES, 0);
-    await sql("SET TEMPLATE t TO root.big.cars");
+    await sql(CREATE_TEMPLATE, "SET TEMPLATE t TO root.big.cars");
     expect(await all(writeEach("root.big"))).toEqual(Array(6).fill("no error"));
     await leaveFree(SHORT_BYTES, 0, 1);
     const rejected = expect.stringMatching(/root\.big holds \d+.* KiB, over half of the data on node [12]/);

@@ -1,3 +1,4 @@
+import { ACCESS_MUTATIONS } from "./catalogue/access.ts";
 import { ALERT_MUTATIONS } from "./catalogue/alerts.ts";
 import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
@@ -26,6 +27,7 @@ import { REPAIR_MUTATIONS } from "./catalogue/repair.ts";
 import { RESTORING_MUTATIONS } from "./catalogue/restoring.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
+import { SECRET_MUTATIONS } from "./catalogue/secret.ts";
 import { SELECTION_MUTATIONS } from "./catalogue/selections.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { SPEED_MUTATIONS } from "./catalogue/speed.ts";
@@ -60,6 +62,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPIRY_MUTATIONS,
   ...PACK_MUTATIONS,
   ...FENCE_MUTATIONS,
+  ...SECRET_MUTATIONS,
   ...HEAL_MUTATIONS,
   ...GROWTH_MUTATIONS,
   ...BATCH_MUTATIONS,
@@ -75,6 +78,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...QUERY_MUTATIONS,
   ...ONE_NODE_MUTATIONS,
   ...UNDO_ACCESS_MUTATIONS,
+  ...ACCESS_MUTATIONS,
   ...LIVE_MUTATIONS,
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
