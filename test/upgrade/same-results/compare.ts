@@ -104,6 +104,15 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
   return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
 }
 
+/** In the release, a text constant made `nullif` of a missing series TEXT, which numeric aggregates then refused. */
+function differsOnlyInNullifType({ query, coordinator, expected, actual }: Comparison): boolean {
+  const columns = expected.columns.map((column, at) => {
+    const numeric = column.replace(/(?<=nullif\(.*) TEXT$/, " DOUBLE");
+    return numeric === actual.columns[at] ? numeric : column;
+  });
+  return coordinator !== "released" && firstDifference(query, { ...expected, columns }, actual) === undefined;
+}
+
 /** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
 const REFUSALS = ["SQL_SYNTAX", "SQL_SEMANTIC", "UNSUPPORTED"];
 
@@ -141,6 +150,7 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     difference.part === "blocks" && !hasEqualFiles,
   "EXPLAIN shows the new plan of GROUP BY TAGS": explainsTagGroups,
   "the last window ends at the present": differsOnlyInPresent,
+  "nullif of a missing series is DOUBLE": differsOnlyInNullifType,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
 
