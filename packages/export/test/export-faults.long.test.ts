@@ -303,6 +303,23 @@ describe("a collector", () => {
     expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1, otherDirectories: [] });
   });
 
+  it("keeps its other calls to the node when a caller's token is refused", async () => {
+    const { cluster, during } = await exporting({ starts: false });
+    const process = cluster.node(0).machine.startBeside();
+    await during(writeOwnerFiles(process, cluster.node(0)));
+    const node = new OwnNode("/data", { ...process, netToNode: () => process.net });
+    let isRefused = false;
+    const refusal = node.ticket("guess", 1).finally(() => {
+      isRefused = true;
+    });
+    const keepCalling = async (): Promise<void> => {
+      while (!isRefused) await node.greet();
+    };
+    await during(
+      Promise.all([expect(refusal).rejects.toMatchObject({ code: "UNAUTHENTICATED" }), keepCalling(), keepCalling()]),
+    );
+  });
+
   it("serves only SyncTools, and rejects malformed requests", async () => {
     const { cluster, sql, create, during } = await exporting();
     await sql(insert("root.a.d", 1, 1));

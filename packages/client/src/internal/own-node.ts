@@ -60,6 +60,8 @@ export class OwnNode {
   #connection: Connection | undefined;
   /** The owner key that `#connection` sends. */
   #key = "";
+  /** The content of the file that has named the address of `#connection`. */
+  #endpointJson = "";
 
   constructor(directory: string, ports: OwnNodePorts) {
     this.#directory = directory;
@@ -119,15 +121,16 @@ export class OwnNode {
   }
 
   async #ask<T>(command: CopyCommand): Promise<T> {
-    const kept = this.#connection;
     const connection = await this.#connect();
     const call = { timeoutMs: ANSWER_TIMEOUT_MS };
     try {
       return await callJson<T>(connection, "Copy", jsonRequest(command), call, `response to ${command.do}`);
     } catch (error) {
-      if (connection === this.#connection) this.close();
       // The node may have restarted while the call waited for the connection.
-      if (connection === kept && hasCode(error, "UNAUTHENTICATED")) return this.#ask(command);
+      if (hasCode(error, "UNAUTHENTICATED") && (await this.#connect()) !== connection) return this.#ask(command);
+      // Anybody can make a collector ask for a ticket, so a refusal must not end the other calls.
+      const isBroken = hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "TLS_FAILED");
+      if (isBroken && connection === this.#connection) this.close();
       throw hasCode(error, "NET_UNREACHABLE") ? this.#isDown(error) : error;
     }
   }
@@ -143,10 +146,11 @@ export class OwnNode {
     const kept = this.#connection;
     const [json, key] = await Promise.all([this.#read("owner-door.json"), this.#read("owner-key")]);
     const connection = this.#connection ?? kept;
-    if (connection !== undefined && key === this.#key) return connection;
+    if (connection !== undefined && key === this.#key && json === this.#endpointJson) return connection;
     this.close();
     const { address, authorities } = JSON.parse(json) as OwnerEndpoint;
     this.#key = key;
+    this.#endpointJson = json;
     this.#connection = this.#ports.netToNode(authorities).connect(parseAddress(address), {
       service: CLIENT_SERVICE,
       metadata: callerMetadata("root", key.trim()),

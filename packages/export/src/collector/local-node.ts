@@ -49,7 +49,7 @@ export class LocalNode {
   /** Periodically announces this collector's address to the node, until the signal aborts. */
   async announce(endpoint: string, signal: AbortSignal): Promise<void> {
     const { clock, disk, logger } = this.#ports;
-    // Use a separate connection: a failed call closes it, which must not break the calls for a range.
+    // Use a separate connection: a call that times out closes it, which must not break the calls for a range.
     const node = new OwnNode(this.directories.data, this.#ports);
     try {
       for (;;) {
