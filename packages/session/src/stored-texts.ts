@@ -46,6 +46,11 @@ export const MEANING_CHANGES: Readonly<Record<MeaningChange, Explanation>> = {
     effect: "no longer counts each row once: avg is now weighted by time, and an ambiguous aggregate is refused",
     advice: "to aggregate the rows in which a series s has a point, add WHERE s IS NOT NULL",
   },
+  fill: {
+    subject: "FILL(previous)",
+    effect: "now starts with the value from before the time range, instead of leaving the first rows empty",
+    advice: "to fill only within the range, put FILL into an outer query",
+  },
   invalid: {
     subject: "syntax that only one of the releases accepts",
     effect: "is refused by this release",

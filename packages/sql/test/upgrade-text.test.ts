@@ -34,7 +34,10 @@ describe("a text with an explicit form", () => {
     "SELECT a * b FROM root.a.* WHERE a > 5 ALIGN BY DEVICE",
     "SELECT avg(a) FROM root.a.* WHERE b > 5 GROUP BY TAGS(line)",
     "SELECT coalesce(avg(a), 0), max(locf(a)), difference(avg(a)) FROM root.a.*, root.b.d GROUP BY time(1h)",
-    "SELECT difference(avg(a)) FROM root.a.* GROUP BY time(1h) FILL(previous) ALIGN BY TAGS(line)",
+    "SELECT difference(avg(a)) FROM root.a.* GROUP BY time(1h) FILL(linear) ALIGN BY TAGS(line)",
+    "SELECT avg(a) FROM root.a.d GROUP BY ([0, 9), 3ms) FILL(previous)",
+    "SELECT a FROM root.a.d WHERE time = 5 FILL(previous)",
+    "SELECT a, b FROM (SELECT a, b FROM root.a.d) FILL(previous)",
     "SELECT avg(locf(a)) FROM root.a.d WHERE b IS NOT NULL",
     "SELECT avg(locf(a)) FROM root.a.d⟦| WHERE a IS NOT NULL⟧ GROUP BY time(1h)",
     "SELECT sum(locf(a) * locf(b)) FROM root.a.* WHERE⟦| (a IS NOT NULL OR b IS NOT NULL) AND⟧ time > 0 ALIGN BY DEVICE",
@@ -94,7 +97,11 @@ describe("a text without one", () => {
     ["devices", "SELECT avg(a) FROM root.a.* WHERE m.b > 5 GROUP BY TAGS(line)"],
     ["tagSets", "SELECT sum(difference(a)) FROM root.a.* ALIGN BY TAGS(line)"],
     ["tagSets", "SELECT count_if(b⟦|, 1⟧) FROM root.a.* ALIGN BY TAGS(line)"],
-    ["tagSets", "SELECT a FROM root.a.* FILL(previous) ALIGN BY TAGS(line)"],
+    ["tagSets", "SELECT a FROM root.a.* FILL(linear) ALIGN BY TAGS(line)"],
+    ["fill", "SELECT a, b FROM root.a.d FILL(previous)"],
+    ["fill", "SELECT avg(a) FROM root.a.d GROUP BY time(1h) FILL(previous)"],
+    ["fill", "SELECT avg(a) FROM root.a.* GROUP BY ([0, 9), 3ms) FILL(previous) ALIGN BY TAGS(line)"],
+    ["fill", "SELECT max(a) FROM (SELECT a, b FROM root.a.d FILL(previous))"],
     ["tagSets", "SELECT count_if(b, 2) FROM (SELECT b FROM root.a.* ALIGN BY DEVICE)"],
     ["devices", "SELECT sum(locf(a)) FROM root.a.*⟦| WHERE a IS NOT NULL⟧ GROUP BY time(1h)"],
     ["devices", "SELECT sum(locf(a)) FROM root.a.* WHERE a IS NOT NULL GROUP BY time(1h)"],
@@ -107,6 +114,11 @@ describe("a text without one", () => {
   ])("is reported as %s: %s", (change, marked) => {
     const { before, after } = versionsOf(marked);
     expect(upgradeText(before, PANEL)).toMatchObject({ sql: after, changes: [change] });
+  });
+
+  it("is not reported for FILL in a continuous query, which fills as before", () => {
+    const sql = "CREATE CQ c BEGIN SELECT avg(a) INTO root.t.d(a) FROM root.a.d GROUP BY time(1h) FILL(previous) END";
+    expect(upgradeText(sql, STORED)).toEqual({ sql, changes: [], differences: [] });
   });
 
   it("is reported for an alert by tags", () => {

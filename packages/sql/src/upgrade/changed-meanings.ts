@@ -111,6 +111,13 @@ function readsConsecutivePoints(call: Call): boolean {
   return call.function === "count_if" || (entryOf(call.function).kind === "neighbours" && !takesAggregates(call));
 }
 
+/** True if FILL(previous) left the first rows of the range empty. Single times and GROUP BY a range searched before it. */
+export function filledWithinRange({ fill, where, groupBy, groupByRows, alignByTags }: SelectStatement): boolean {
+  if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return false;
+  if (groupByRows !== undefined) return false;
+  return groupBy === undefined ? singleTime(where) === undefined : alignByTags !== undefined;
+}
+
 /** True if an aggregate of `locf` described the rows that the query happened to have. */
 export function aggregatedLocfByRows(select: SelectStatement): boolean {
   if (choosesRows(select)) return false;

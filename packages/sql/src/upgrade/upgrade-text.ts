@@ -16,6 +16,7 @@ import { OWN_SYNTAX } from "../syntax.ts";
 import {
   aggregatedLocfByRows,
   alertInterleavedDevices,
+  filledWithinRange,
   hasJointColumns,
   interleavedDevices,
   jointConditionNames,
@@ -28,7 +29,7 @@ import { explicitRows } from "./explicit-rows.ts";
 export const SQL_VERSION = 7;
 
 /** These names are stored. */
-export type MeaningChange = "countIf" | "percentile" | "devices" | "tagSets" | "locf" | "invalid";
+export type MeaningChange = "countIf" | "percentile" | "devices" | "tagSets" | "locf" | "fill" | "invalid";
 
 export interface UpgradeOptions extends Pick<ParseOptions, "precision"> {
   /** If the rewritten text is longer, the original is kept. */
@@ -70,6 +71,8 @@ export function upgradeText(sql: string, options: UpgradeOptions): UpgradedText 
   if (fullPaths === undefined) changes.push("devices");
   if (statement.kind === "createAlert" ? alertInterleavedDevices(statement) : levels.some(interleavedDevices))
     changes.push("tagSets");
+  // The runs of a continuous query still fill within their range.
+  if (options.stored === undefined && innermost !== undefined && filledWithinRange(innermost)) changes.push("fill");
   const rows = withExplicitRows(withCalls.text, tokens, levels, options);
   if (rows === undefined) changes.push("locf");
   const rewritten = calls.map(({ change }): MeaningChange => change);
