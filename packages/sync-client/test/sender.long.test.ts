@@ -1,9 +1,9 @@
 import { getEventListeners, once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { type Connection, type Logger, nullLogger, PathPattern, RingtideError } from "@ringtide/common";
+import { type Logger, nullLogger, PathPattern, RingtideError } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { Sender, type SenderSettings } from "../src/index.ts";
 import { portsOf, useClusters } from "./support/clusters.ts";
 import { expectSameRows } from "./support/same-rows.ts";
@@ -63,15 +63,21 @@ it("leaves nothing behind after a round", async () => {
   sender.close();
 });
 
-it("rereads its node's key when the node has restarted between two rounds", async () => {
+it("rereads its node's key when the node has restarted between two rounds, or during a call", async () => {
   const { source, settings } = await start();
-  const ports = portsOf();
-  const connect = vi.spyOn(ports.net, "connect");
-  const sender = await Sender.open(ports, settings);
+  const sender = await Sender.open(portsOf(), settings);
   await sender.round(signal);
   source.group.write(DEVICE, 0, 10);
-  const [toNode] = connect.mock.results;
-  vi.spyOn(toNode?.value as Connection, "unary").mockRejectedValue(new RingtideError("UNAUTHENTICATED", "another key"));
+  source.setKey("the-second-key");
+  expect(await sender.round(signal)).toMatchObject({ rows: 10 });
+
+  source.group.write(DEVICE, 10, 10);
+  const { intercept } = source;
+  source.intercept = () => {
+    source.intercept = intercept;
+    source.setKey("the-third-key");
+    throw new RingtideError("UNAUTHENTICATED", "another key");
+  };
   expect(await sender.round(signal)).toMatchObject({ rows: 10 });
   sender.close();
 });

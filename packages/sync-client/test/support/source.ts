@@ -48,6 +48,7 @@ export class Source {
   /** Changes with each split. */
   epoch = 0;
   #names = 0;
+  #key = "";
 
   private constructor(group: Group, listener: Listener) {
     this.group = group;
@@ -66,7 +67,7 @@ export class Source {
         handlers: {
           unary: {
             Copy: async (bytes, { metadata }) => {
-              if (metadata["ringtide-password"] !== "the-key")
+              if (metadata["ringtide-password"] !== source.#key)
                 throw new RingtideError("UNAUTHENTICATED", "another key");
               const command = JSON.parse(decodeMessage(OperateRequest, bytes, "copy").json) as CopyCommand;
               return encodeMessage(JsonResponse, { json: JSON.stringify(await source.#answer(command)) });
@@ -76,10 +77,16 @@ export class Source {
       },
     );
     const source = new Source(group, listener);
-    writeFileSync(join(source.dataDirectory, "owner-key"), "the-key\n");
+    source.setKey("the-key");
     const address = `${HOST}:${listener.address.port}`;
     writeFileSync(join(source.dataDirectory, "owner-door.json"), JSON.stringify({ address }));
     return source;
+  }
+
+  /** A node gets a new key at each start. */
+  setKey(key: string): void {
+    this.#key = key;
+    writeFileSync(join(this.dataDirectory, "owner-key"), `${key}\n`);
   }
 
   get dataDirectory(): string {
