@@ -23,6 +23,7 @@ export {
 export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
 export { PeriodicTask, type TaskPorts } from "./base/periodic-task.ts";
+export { type ChangeReader, POSITION, type Position, START_POSITION } from "./base/position.ts";
 export {
   type BlindDevice,
   type BlindSpots,

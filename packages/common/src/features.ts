@@ -36,6 +36,14 @@ const FEATURES = {
   numberedDevices: 7,
   /** Row batches that are forwarded to a leader have numbers instead of the paths that their stream has carried. */
   numberedPaths: 7,
+  /** Data groups report their changes since a position, and keep the borders before which rows were removed. */
+  changesSince: 7,
+  /** Continuous queries save a position, and recompute the windows that late rows and deletions reach. */
+  repairedQueries: 7,
+  /** Alert rules save a position, and take late points from the changes since it. */
+  alertChanges: 7,
+  /** The meta group keeps subscriptions. */
+  subscriptions: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

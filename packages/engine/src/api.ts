@@ -13,6 +13,7 @@ import type {
   WrittenRow,
 } from "./writes.ts";
 
+export type * from "./changed.ts";
 export type { Feed, FeedNews, FeedPosition, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 export type * from "./reads.ts";
