@@ -243,5 +243,7 @@ run_command() {
   esac
   # V8 discards the compiled code of a process that has been idle for 100 s, which doubles the cost of the next queries.
   [ -z "$starts_nodes" ] || [ -n "$small_machine" ] || set -- --no-memory-reducer "$@"
+  # No program uses asynchronous contexts or hooks, and their upkeep adds to every event of a node.
+  [ -z "$starts_nodes" ] || set -- --no-async-context-frame --no-force-async-hooks-checks "$@"
   exec "$node" --disable-warning=ExperimentalWarning "$@"
 }

@@ -34,7 +34,7 @@ if not exist "%RINGTIDE_NODE%" goto incomplete
 if not defined UV_THREADPOOL_SIZE set "UV_THREADPOOL_SIZE=16"
 if not defined NODE_COMPILE_CACHE if defined LOCALAPPDATA set "NODE_COMPILE_CACHE=%LOCALAPPDATA%\ringtide"
 set "RINGTIDE_V8_FLAGS="
-${ifStartsNodes} set "RINGTIDE_V8_FLAGS=--max-semi-space-size=16 --no-memory-reducer"
+${ifStartsNodes} set "RINGTIDE_V8_FLAGS=--max-semi-space-size=16 --no-memory-reducer --no-async-context-frame --no-force-async-hooks-checks"
 "%RINGTIDE_NODE%" --disable-warning=ExperimentalWarning %RINGTIDE_V8_FLAGS% "%~dp0..\dist\programs\ringtide.js" ${words}
 exit /b %ERRORLEVEL%
 

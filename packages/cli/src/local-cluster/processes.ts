@@ -16,13 +16,15 @@ export const NODE_ENVIRONMENT = {
   NODE_COMPILE_CACHE: `${HOME}/node_modules/.cache/compiled`,
 };
 
+/** The flags of Node.js that sbin/lib.sh may give a program that starts nodes. */
+const INHERITED_FLAGS = ["--no-memory-reducer", "--no-async-context-frame", "--no-force-async-hooks-checks"];
+
 type Files = Pick<LocalNode, "logFile" | "dataDirectory">;
 
 /** Starts a node as a detached process. With `joins`, the node joins a running cluster unless it is already a member. */
 export function spawnNode(files: Files, flags: Readonly<Record<string, string>>, joins: boolean): DetachedProcess {
-  // sbin/lib.sh sets this flag unless the machine is small. It cannot be passed in NODE_OPTIONS.
-  const v8Flags = process.execArgv.filter((flag) => flag === "--no-memory-reducer");
-  return spawnProgram(files, [...v8Flags, NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
+  const runtimeFlags = process.execArgv.filter((flag) => INHERITED_FLAGS.includes(flag));
+  return spawnProgram(files, [...runtimeFlags, NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
 }
 
 export function spawnProgram({ logFile, dataDirectory }: Files, programAndFlags: readonly string[]): DetachedProcess {
