@@ -1,6 +1,8 @@
 import { RingtideError } from "@ringtide/common";
 import protobuf from "protobufjs/minimal.js";
 
+const MAX_UINT32 = 2 ** 32 - 1;
+
 /**
  * Reads 64-bit fields as JavaScript numbers. Rejects a varint above 2^53 − 1, so that no integer is silently rounded.
  * Drops unknown fields from newer versions.
@@ -44,7 +46,9 @@ export class WireWriter extends protobuf.BufferWriter {
   override uint64(value: unknown): this {
     if (!Number.isSafeInteger(value) || (value as number) < 0)
       throw new RingtideError("VALUE_OUT_OF_RANGE", `${String(value)} is not an integer in [0, 2^53)`);
-    super.uint64(value as number);
+    // The bytes are the same, and the base class splits a 64-bit value in an object of its own.
+    if ((value as number) <= MAX_UINT32) this.uint32(value as number);
+    else super.uint64(value as number);
     return this;
   }
 
