@@ -24,6 +24,7 @@ import { type LargeText, longestText, writeTooLarge } from "@ringtide/tsfile";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Widening, WideningReport } from "../base/widening.ts";
 import { requireWritable } from "../base/writable.ts";
+import type { TurnQueue } from "../group/turn-queue.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
@@ -45,6 +46,7 @@ export interface DataRouterParts extends ExpiredRowCounterParts {
     "maxEntryBytes" | "commitDelayMs" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs" | "precision"
   >;
   readonly metaState: MetaState;
+  readonly turns: TurnQueue;
   readonly coordinator: Pick<
     Coordinator,
     | "write"

@@ -9,11 +9,13 @@ import {
 import type { BatchInsert } from "@ringtide/engine";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Applied } from "../base/request.ts";
+import type { TurnQueue } from "../group/turn-queue.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
 interface SharedEntriesParts {
   readonly clock: Clock;
+  readonly turns: TurnQueue;
   readonly options: Pick<ClusterOptions, "maxEntryBytes" | "commitDelayMs">;
   readonly metaState: Pick<MetaState, "epochOf">;
   readonly coordinator: Pick<Coordinator, "writeShared" | "writeDeadline">;
@@ -99,7 +101,7 @@ export class SharedEntries {
   sendSoon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#parts.clock.endOfTurn(() => this.#sendAll());
+    this.#parts.turns.addProposer(() => this.#sendAll());
   }
 
   #sendAll(): void {

@@ -6,7 +6,9 @@ import type { Clock } from "@ringtide/common";
  */
 export class TurnQueue {
   readonly #clock: Clock;
+  readonly #proposers: (() => void)[] = [];
   #due: (() => void)[] = [];
+  #isScheduled = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -15,11 +17,26 @@ export class TurnQueue {
   /** `run` must not throw. */
   add(run: () => void): void {
     this.#due.push(run);
-    if (this.#due.length > 1) return;
-    this.#clock.endOfTurn(() => {
-      const due = this.#due;
-      this.#due = [];
-      for (const each of due) each();
-    });
+    this.#schedule();
+  }
+
+  /** Like `add`, but runs before the groups' work, so that what it proposes needs no further iteration. */
+  addProposer(run: () => void): void {
+    this.#proposers.push(run);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.endOfTurn(() => this.#run());
+  }
+
+  #run(): void {
+    for (let propose = this.#proposers.pop(); propose !== undefined; propose = this.#proposers.pop()) propose();
+    const due = this.#due;
+    this.#due = [];
+    this.#isScheduled = false;
+    for (const each of due) each();
   }
 }

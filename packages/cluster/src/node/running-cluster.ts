@@ -145,6 +145,7 @@ export class RunningCluster implements ClusterApi {
     this.consoleCalls = new ConsoleCalls({ ...common, transport });
     this.data = new DataRouter({
       ...common,
+      turns: services.turns,
       schemaOf: (group) => replicas.get(group)?.storage?.schema,
       reader: this.coordinator.reader,
       expiry: this.expiry,

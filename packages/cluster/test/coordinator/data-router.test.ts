@@ -5,6 +5,7 @@ import { EntryKind } from "@ringtide/raft";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { DataRouter, type DataRouterParts } from "../../src/coordinator/data-router.ts";
+import { TurnQueue } from "../../src/group/turn-queue.ts";
 import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
 import { MetaState } from "../../src/meta/state.ts";
 
@@ -62,6 +63,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
     compactFiles: unexpected,
   };
   const router = new DataRouter({
+    turns: new TurnQueue(systemClock),
     ...{ self: 1, clock: systemClock, metaState, coordinator },
     expiry: { hidden: () => () => [], nowMs: undefined },
     logger: nullLogger,
