@@ -5,8 +5,8 @@ import type { ReceiversStatus } from "@ringtide/cluster";
 export const RECEIVER_KINDS = ["email", "teams", "discord", "telegram", "ntfy", "webhook", "alertmanager"] as const;
 export type ReceiverKind = (typeof RECEIVER_KINDS)[number];
 
-/** The HTTP statuses with which a server rejects the content of a request. */
-export const CONTENT_STATUSES: readonly unknown[] = [400, 413, 422];
+/** The statuses with which an HTTP or SMTP server rejects the content of a message. */
+export const CONTENT_STATUSES: readonly unknown[] = [400, 413, 422, 550, 552, 554];
 
 /** The state of one instance of a rule. Names and values may be any text. */
 export interface AlertMessage {
@@ -41,7 +41,7 @@ export interface Receivers {
   kind(name: string): ReceiverKind | undefined;
   /**
    * Waits for the receiver's rate limit, and tries once to send the alerts to each of its addresses. Throws unless at
-   * least one accepts them. The error's message has no secret, and its detail `status` is the HTTP status, if any.
+   * least one accepts them. The error's message has no secret, and its detail `status` is the server's status, if any.
    */
   send(name: string, alerts: readonly AlertMessage[], signal: AbortSignal): Promise<readonly Delivery[]>;
 }

@@ -44,6 +44,7 @@ describe("the file of receivers", () => {
     ['{"ops": {"email": "a@b\\nBcc: SECRET@c", "smtp": "a.test"}}', "1 to 100 addresses"],
     ['{"ops": {"email": "a@b", "smtp": "smtp://u:SECRET@a.test"}}', "HOST:PORT"],
     ['{"ops": {"email": "a@b", "smtp": "a.test", "user": "u", "password": "SECRET", "tls": "none"}}', "unencrypted"],
+    ['{"ops": {"email": "a@b", "smtp": "a.test", "helo": "a\\r\\nSECRET"}}', '"helo" of receiver ops'],
     ['{"ops": {"webhook": SECRET}}', "invalid JSON"],
     ['{"ops":\n{“webhook”: "SECRET"}}', "line 2 column 2"],
     ['{"ops": "http://a.test/SECRET"}', "ops must be an object"],
@@ -109,6 +110,11 @@ describe("messages", () => {
     const { text } = webhook({ ...HOT, instance: { host: "`<!channel> @all\n# *b* [x](http://a.test)" } });
     expect(text.replaceAll(/`[^`\n]*`/g, "").trim()).toBe("FIRING");
     expect(text).not.toMatch(/[<>]|@all|:\/\//);
+  });
+
+  it("have the author's links in their text", () => {
+    const linked = { ...HOT, labels: { runbook: "<!channel> see https://wiki.test/a?b=1&c=2" } };
+    expect(webhook(linked, linked).text).toMatch(/^(FIRING .*\n){2}https:\/\/wiki.test\/a\?b=1&c=2$/);
   });
 
   it("shorten the text of many alerts, but not their list", () => {

@@ -79,6 +79,15 @@ describe("the rules of a node", () => {
     expect(at.unannounced()).toEqual([]);
   });
 
+  it("send one message a second to a webhook of Slack, after a short burst", async () => {
+    const at = await notifying({ webhook: "http://service/services/T01/B01/secret" });
+    await at.sql(...Array.from({ length: 20 }, (_, i) => rule(`r${i}`)));
+    await at.measure(95, 5000);
+    expect(at.requests.length).toBeLessThanOrEqual(3 + 5);
+    await at.cluster.run(20_000);
+    expect(at.unannounced()).toEqual([]);
+  });
+
   it("send to the webhook of a workflow without delay", async () => {
     const at = await notifying({ webhook: "http://service/workflows/1/triggers/manual/paths/invoke" });
     await at.sql(...Array.from({ length: 10 }, (_, i) => rule(`r${i}`)));

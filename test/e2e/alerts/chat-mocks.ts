@@ -18,6 +18,9 @@ interface Reply {
   readonly body?: string;
 }
 
+/** What may follow the preformatted text. */
+const ONLY_LINKS = /^(\n.* = .*https:\/\/.*)*$/;
+
 function jsonOf({ headers, body }: Request): unknown {
   expect(headers["content-type"]).toBe("application/json");
   return JSON.parse(body);
@@ -43,19 +46,21 @@ function discord(request: Request): string {
   expect(request.url.search).toBe("?thread_id=7&wait=true");
   expect(request.headers["user-agent"]).toMatch(/^DiscordBot \(.+, .+\)/);
   expect(content.length).toBeLessThanOrEqual(2000);
-  expect(content.split("```")).toEqual(["", expect.any(String), ""]);
-  return content.slice(4, -4);
+  const parts = content.split("```");
+  expect(parts).toEqual(["", expect.any(String), expect.stringMatching(ONLY_LINKS)]);
+  return `${parts[1]?.slice(1, -1)}${parts[2]}`;
 }
 
 function telegram(request: Request): string {
-  const message = jsonOf(request) as { text: string };
+  const message = jsonOf(request) as { text: string; entities: { length: number }[] };
   expect(request.url.pathname).toBe("/bot12:SECRET/sendMessage");
   expect(message).toEqual({
-    chat_id: "-100",
+    chat_id: expect.stringMatching(/^-100\d*$/),
     text: expect.stringMatching(/^.{1,4096}$/s),
-    entities: [{ type: "pre", offset: 0, length: message.text.length }],
+    entities: [{ type: "pre", offset: 0, length: expect.any(Number) }],
     link_preview_options: { is_disabled: true },
   });
+  expect(message.text.slice(message.entities[0]?.length)).toMatch(ONLY_LINKS);
   return message.text;
 }
 

@@ -2,11 +2,12 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, createServer, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import type { Clock } from "@ringtide/common";
 import { holdingClock } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
-import { systemMailer } from "@ringtide/common/node/mail";
+import { heloName, systemMailer } from "@ringtide/common/node/mail";
 import { NodeReceivers, parseReceivers } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -23,6 +24,8 @@ const alertOf = (device: string, name = "hot") => ({
   startsAtMs: 0,
 });
 const HOT = [alertOf("root.a.oven")];
+const RUNBOOK = `https://www.wiki.test/a_b/@ops/${"x".repeat(215)}?q=1&r=2`;
+const LINKED = { ...alertOf("http://evil.test"), labels: { runbook: RUNBOOK, owner: "ops@plant.test" } };
 const MARKUP = "a\r\nBcc: b@c.test\r\n.\r\n@everyone <@1> ``` *b* <b>[x](http://a.test) www.a.test {{DATE(1)}}";
 
 function senderTo(entry: object, options: Partial<ConstructorParameters<typeof NodeReceivers>[0]> = {}) {
@@ -51,6 +54,11 @@ function expectMarkupAsText(message: string, lines: number): void {
   expect(message.replaceAll("\u200b", "")).toContain(JSON.stringify(MARKUP).slice(1, -1));
 }
 
+function expectOnlyAuthorsLink(message: string): void {
+  expect(message.match(/https?:\/\/\S+/g)).toEqual([RUNBOOK]);
+  expect(message).toContain("owner = ops@plant.test");
+}
+
 describe.each(["teams", "discord", "telegram", "ntfy"] as const)("%s", (kind) => {
   async function start() {
     const chat = await startChat(kind);
@@ -61,6 +69,18 @@ describe.each(["teams", "discord", "telegram", "ntfy"] as const)("%s", (kind) =>
     const { send, messages } = await start();
     await send([alertOf(MARKUP, MARKUP)]);
     expectMarkupAsText(messages.join(), 2);
+  });
+
+  it("has the author's link once, outside of preformatted text, however many instances fire", async () => {
+    const { send, messages, bodies } = await start();
+    await send(Array.from({ length: 1000 }, () => LINKED));
+    expectOnlyAuthorsLink(messages.join());
+    if (kind === "teams") expect(bodies[0]).toContain(JSON.stringify({ type: "Action.OpenUrl", url: RUNBOOK }));
+    if (kind === "discord") expect(JSON.parse(bodies.join()).content.split("```")[2]).toContain(RUNBOOK);
+    if (kind === "telegram") {
+      const { text, entities } = JSON.parse(bodies.join());
+      expect(text.slice(entities[0].length)).toContain(RUNBOOK);
+    }
   });
 
   it.each(["d", "炉", "🔥", '"@\n'])(
@@ -81,7 +101,8 @@ describe.each(["teams", "discord", "telegram", "ntfy"] as const)("%s", (kind) =>
   it("fits an alert whose texts are all too long", async () => {
     const { send, messages } = await start();
     const long = "炉".repeat(5000);
-    const alert = { ...alertOf(long, long), labels: { long }, annotations: { t: long } };
+    const links = Object.fromEntries(Array.from({ length: 15 }, (_, i) => [`link${i}`, RUNBOOK]));
+    const alert = { ...alertOf(long, long), labels: { long, ...links }, annotations: { t: long } };
     await send([alert, alert]);
     expect(messages).toEqual([expect.stringContaining("炉…炉")]);
   });
@@ -100,6 +121,28 @@ describe.each(["teams", "discord", "telegram", "ntfy"] as const)("%s", (kind) =>
     refusals.push({ status: 401, body: "SECRET" });
     await expect(send()).rejects.toThrow(/^(?!.*SECRET).*HTTP 401 \(check the/);
   });
+});
+
+it.each([
+  ["discord", 404, '{"message": "Unknown Webhook", "code": 10015}', "URL; requests pause for 60 min"],
+  ["discord", 401, '{"message": "Invalid Webhook Token", "code": 50027}', "URL; requests pause for 60 min"],
+  ["ntfy", 429, '{"code":42908,"http":429}', "daily quota is used up; requests pause for 10 min"],
+  ["ntfy", 429, '{"code":42901,"http":429}', "requests pause for 60 s"],
+] as const)("%s is left alone after HTTP %i with %s", async (kind, status, body, hint) => {
+  const { url, refusals, bodies } = await startChat(kind);
+  const send = senderTo({ [kind]: url });
+  refusals.push({ status, body });
+  await expect(send()).rejects.toThrow(hint);
+  await expect(send()).rejects.toThrow(hint);
+  expect(bodies).toHaveLength(1);
+});
+
+it("a Telegram group gets its messages after it has become a supergroup", async () => {
+  const { url, refusals, bodies, messages } = await startChat("telegram");
+  refusals.push({ status: 400, body: '{"ok":false,"error_code":400,"parameters":{"migrate_to_chat_id":-1007}}' });
+  await senderTo({ telegram: url, chat: -100 })();
+  expect(bodies.map((body) => JSON.parse(body).chat_id)).toEqual(["-100", "-1007"]);
+  expect(messages).toHaveLength(1);
 });
 
 describe("a webhook with the address of Teams", () => {
@@ -144,6 +187,54 @@ describe("e-mail", () => {
     expect(mails[0]?.headers).toMatch(/^Content-Type: text\/plain/m);
     expect(mails[0]?.headers).not.toMatch(/^Bcc/m);
     expectMarkupAsText(mails[0]?.body ?? "", 1);
+  });
+
+  const relay = (smtp: string, fields = {}) =>
+    senderTo({ email: "ops@plant.test", from: "db@plant.test", smtp, tls: "none", ...fields });
+
+  it("has the author's link on a line of its own", async () => {
+    const { address, mails } = await startMailServer({ authOptional: true });
+    await relay(address)([LINKED]);
+    expectOnlyAuthorsLink(mails[0]?.body ?? "");
+  });
+
+  it("greets a strict relay with a full name, or with that of the setting", async () => {
+    const names: string[] = [];
+    const { address } = await startMailServer({
+      authOptional: true,
+      onMailFrom(_, { hostNameAppearsAs }, done) {
+        names.push(hostNameAppearsAs);
+        done(/^[\w-]+(\.[\w-]+)+$/.test(hostNameAppearsAs) ? null : new Error("need fully-qualified hostname"));
+      },
+    });
+    await relay(address)();
+    await relay(address, { helo: "db1.plant.test" })();
+    expect(names).toEqual([expect.any(String), "db1.plant.test"]);
+  });
+
+  it.each([
+    ["db1.plant.test", "db@mail.test", "10.0.0.5", "db1.plant.test"],
+    ["raspberrypi", "db@mail.test", "10.0.0.5", "mail.test"],
+    ["localhost.localdomain", "db@mail.test", "10.0.0.5", "mail.test"],
+    ["Annas-Mac.local", "db@mail.test", "10.0.0.5", "mail.test"],
+    ["db_1.plant.test", "db@mail.test", "10.0.0.5", "mail.test"],
+    ["10.0.0.5", "db@plant", "10.0.0.5", "[10.0.0.5]"],
+    ["db1", "db@plant", "fd00::5", "[IPv6:fd00::5]"],
+  ])("from the host %s as %s at %s has the greeting %s", (host, from, address, name) => {
+    expect(heloName(host, from, address)).toBe(name);
+  });
+
+  it("of one rule is delivered although a filter refuses that of another", async () => {
+    const { address } = await startMailServer({
+      authOptional: true,
+      onData(stream, _, done) {
+        const refusal = Object.assign(new Error("spam"), { responseCode: 554 });
+        text(stream).then((message) => done(message.includes("casino") ? refusal : null), done);
+      },
+    });
+    const send = relay(address);
+    const outcomes = await Promise.allSettled([send([alertOf("root.a.casino", "other")]), send()]);
+    expect(outcomes.map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
   });
 
   it("lists or counts 1,000 instances in one message, through a relay without a login", async () => {

@@ -18,6 +18,7 @@ const OPTIONS = {
   user: { type: "string", describe: "email: the login" },
   from: { type: "string", describe: "email: the sender (default: --user)" },
   tls: { type: "string", describe: "email: starttls, implicit or none (default: starttls, or implicit on port 465)" },
+  helo: { type: "string", describe: "email: the name in EHLO (default: the full host name, or the sender's domain)" },
   chat: { type: "string", describe: "telegram: the chat's ID, or a channel's @name" },
   "token-file": { type: "string", describe: "private file with a bearer token, as for a protected ntfy topic" },
   proxy: { type: "string", describe: "HTTP proxy, as http://[USER@]HOST:PORT" },
@@ -52,7 +53,7 @@ export async function parseFlags(argv: readonly string[]) {
 /** Returns the flags that only other kinds have. */
 function foreignFlags(kind: ReceiverKind): readonly (keyof typeof OPTIONS)[] {
   if (kind === "email") return ["chat", "token-file", "proxy"];
-  const mailFlags = ["smtp", "user", "from", "tls"] as const;
+  const mailFlags = ["smtp", "user", "from", "tls", "helo"] as const;
   return kind === "telegram" ? mailFlags : [...mailFlags, "chat"];
 }
 
@@ -60,7 +61,7 @@ type Flags = Awaited<ReturnType<typeof parseFlags>>;
 
 /** Returns the receiver's entry in the file, and prompts for its secrets. The parser of the file validates it. */
 export async function entryOf(flags: Flags): Promise<Readonly<Record<string, unknown>>> {
-  const { kind, address, secretFile, tokenFile, smtp, user, from, tls, chat } = flags;
+  const { kind, address, secretFile, tokenFile, smtp, user, from, tls, helo, chat } = flags;
   const isMail = kind === "email";
   if (isMail && (address === undefined || smtp === undefined)) throw invalid("email needs ADDRESS and --smtp");
   if (kind === "telegram" && chat === undefined) throw invalid("telegram needs --chat");
@@ -71,6 +72,7 @@ export async function entryOf(flags: Flags): Promise<Readonly<Record<string, unk
     [kind]: addressesOf(kind, address ?? (await secret(kind === "telegram" ? "Bot token" : "URL"))),
     smtp,
     tls,
+    helo,
     from,
     user,
     password: isMail && user !== undefined ? await secret("SMTP password") : undefined,

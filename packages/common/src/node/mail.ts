@@ -1,5 +1,6 @@
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, isIP, isIPv6 } from "node:net";
+import { hostname } from "node:os";
 import { RingtideError } from "../errors.ts";
 import type { Mailer } from "../ports/index.ts";
 import { unlessAborted } from "../time.ts";
@@ -9,6 +10,7 @@ import { connectionErrorText, PRIVATE_CA_HINT } from "./connection-errors.ts";
 interface SmtpError extends Error {
   readonly code?: string;
   readonly response?: string;
+  readonly responseCode?: number;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -22,7 +24,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 export const systemMailer: Mailer = {
-  async send({ host, port, tls, login }, { from, to, subject, text }, signal) {
+  async send({ host, port, tls, helo, login }, { from, to, subject, text }, signal) {
     const { createTransport } = await import("nodemailer");
     signal.throwIfAborted();
     // With a socket of our own, host names resolve and connections fail in the same way as for HTTP.
@@ -34,6 +36,7 @@ export const systemMailer: Mailer = {
         connection,
         host,
         port,
+        name: helo ?? heloName(hostname(), from, connection.localAddress ?? ""),
         secure: tls === "implicit",
         requireTLS: tls === "starttls",
         ignoreTLS: tls === "none",
@@ -49,12 +52,25 @@ export const systemMailer: Mailer = {
       }));
     } catch (error) {
       signal.throwIfAborted();
-      throw new RingtideError("NET_UNREACHABLE", reasonOf(error as SmtpError));
+      const { code, responseCode: status = 0 } = error as SmtpError;
+      const details = code === "EMESSAGE" && status >= 500 ? { status } : {};
+      throw new RingtideError("NET_UNREACHABLE", reasonOf(error as SmtpError), { details });
     } finally {
       connection.destroy();
     }
   },
 };
+
+/**
+ * Returns the name for EHLO. Relays refuse loopback addresses and names that are not fully qualified, and some look the
+ * name up, so the sender's domain is the best substitute. RFC 5321 allows an address if there is no name.
+ */
+export function heloName(host: string, from: string, localAddress: string): string {
+  const isQualified = (name: string): boolean =>
+    /^[a-z\d-]+(\.[a-z\d-]+)+$/i.test(name) && !/\.local(domain|host)?$/i.test(name) && isIP(name) === 0;
+  const name = [host, from.slice(from.lastIndexOf("@") + 1)].find(isQualified);
+  return name ?? `[${isIPv6(localAddress) ? "IPv6:" : ""}${localAddress}]`;
+}
 
 /** Keeps only the codes of a reply, because its text may repeat the login or an address. */
 function reasonOf(error: SmtpError): string {

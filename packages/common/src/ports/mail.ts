@@ -3,6 +3,8 @@ export interface SmtpServer {
   readonly port: number;
   /** With `starttls`, nothing is sent to a server that does not offer it. */
   readonly tls: "starttls" | "implicit" | "none";
+  /** The name with which this host greets the server. By default, the mailer chooses one. */
+  readonly helo?: string | undefined;
   readonly login?: { readonly user: string; readonly password: string } | undefined;
 }
 
@@ -24,7 +26,8 @@ export interface RefusedRecipient {
 export interface Mailer {
   /**
    * Resolves if the server accepts the message for at least one recipient, and returns the others. Rejects with the
-   * signal's reason, or with NET_UNREACHABLE. That error quotes neither the login nor an address.
+   * signal's reason, or with NET_UNREACHABLE. That error quotes neither the login nor an address. If the server
+   * refused the content for good, its detail `status` is the SMTP status.
    */
   send(server: SmtpServer, mail: Mail, signal: AbortSignal): Promise<readonly RefusedRecipient[]>;
 }

@@ -13,12 +13,22 @@ import {
 } from "@ringtide/common";
 import type { AlertMessage, Delivery } from "../../receivers.ts";
 import { DeferredMail } from "./deferred-mail.ts";
-import { type Digest, digestOf } from "./digest.ts";
+import { bodyOf, type Digest, digestOf } from "./digest.ts";
 import { Outbox } from "./outbox.ts";
 import type { HttpReceiver, MailReceiver, Receiver } from "./parse.ts";
 import { alertmanagerBody, webhookBody } from "./payloads.ts";
-import { type RateLimit, requestedPauseMs } from "./rate-limit.ts";
-import { CHATS, type ChatService, EMAIL, isWorkflow, type Limits, type Request, teamsMessage } from "./services.ts";
+import { type Rate, type RateLimit, requestedPauseMs } from "./rate-limit.ts";
+import {
+  CHATS,
+  type ChatService,
+  EMAIL,
+  isSlackWebhook,
+  isWorkflow,
+  type Limits,
+  type Request,
+  SLACK_RATE,
+  teamsMessage,
+} from "./services.ts";
 
 export interface ChannelOptions {
   readonly http: HttpClient;
@@ -39,6 +49,8 @@ type SendDigest = (digest: Digest, signal: AbortSignal) => ReturnType<Send>;
 interface HttpDelivery extends Delivery {
   /** The header Date of a successful response. NaN if it has none. */
   readonly serverMs?: number;
+  /** The new ID of a chat that has refused the message for that reason. */
+  readonly movedChat?: string | undefined;
 }
 
 interface MailOutcome {
@@ -82,20 +94,33 @@ export class Channel {
 
   #httpSender(receiver: HttpReceiver, url: URL): Send {
     const { clusterName } = this.#options;
-    const { kind, chat } = receiver;
+    const { kind } = receiver;
     if (kind === "alertmanager")
       return async (alerts, signal) => [await this.#postToAlertmanager(receiver, url, alerts, signal)];
-    if (kind !== "webhook" || CONNECTOR_PATH.test(url.pathname)) {
-      const service = CHATS[kind === "webhook" ? "teams" : kind];
-      return this.#paced(service, async (digest, signal) => [
-        await this.#post(receiver, service.requestOf(digest, url, chat), signal, service),
-      ]);
-    }
+    if (kind !== "webhook") return this.#chatSender(receiver, url, CHATS[kind]);
+    if (CONNECTOR_PATH.test(url.pathname)) return this.#chatSender(receiver, url, CHATS.teams);
     return async (alerts, signal) => {
+      if (isSlackWebhook(url)) await this.#waitForTurn(SLACK_RATE, signal);
       // Teams shows only the card. Other workflows have the same path, so the fields and the rate stay a webhook's.
       const card = isWorkflow(url) ? teamsMessage(digestOf(clusterName, [alerts], CHATS.teams.size)) : undefined;
       return [await this.#post(receiver, { url, body: webhookBody(clusterName, alerts, this.#name, card) }, signal)];
     };
+  }
+
+  #chatSender(receiver: HttpReceiver, url: URL, service: ChatService): Send {
+    let { chat } = receiver;
+    return this.#paced(service, async (digest, signal) => {
+      const post = (): Promise<HttpDelivery> =>
+        this.#post(receiver, service.requestOf(digest, url, chat), signal, service);
+      const delivery = await post();
+      if (delivery.movedChat === undefined) return [delivery];
+      chat = delivery.movedChat;
+      this.#options.logger?.warn('the chat has a new ID: update "chat" of the receiver', {
+        receiver: this.#name,
+        chat,
+      });
+      return [await post()];
+    });
   }
 
   #mailSender(receiver: MailReceiver): Send {
@@ -108,8 +133,8 @@ export class Channel {
         return deferred;
       },
     });
-    return this.#paced(EMAIL, async ({ title, lines }, signal) => {
-      const content = { subject: title, text: `${lines.join("\n")}\n` };
+    return this.#paced(EMAIL, async (digest, signal) => {
+      const content = { subject: digest.title, text: `${bodyOf(digest)}\n` };
       const { deliveries, deferred } = await this.#mail(receiver, { ...content, to: receiver.to }, signal);
       if (retriesRecipients && deferred !== undefined) retries.add(content, deferred);
       return deliveries;
@@ -119,14 +144,16 @@ export class Channel {
   #paced({ size, rate }: Limits, send: SendDigest): Send {
     const { clusterName } = this.#options;
     const outbox = new Outbox({
-      // During a requested pause, rules fail at once, so that SHOW ALERTS has the reason.
-      waitForTurn: async (signal) => {
-        if (this.#limit.refusal === undefined) await this.#limit.wait(rate, signal);
-      },
+      waitForTurn: (signal) => this.#waitForTurn(rate, signal),
       digestOf: (rules) => digestOf(clusterName, rules, size),
       send,
     });
     return (alerts, signal) => outbox.send(alerts, signal);
+  }
+
+  /** During a requested pause, rules fail at once, so that SHOW ALERTS has the reason. */
+  async #waitForTurn(rate: Rate, signal: AbortSignal): Promise<void> {
+    if (this.#limit.refusal === undefined) await this.#limit.wait(rate, signal);
   }
 
   /** Alertmanager ignores an end that is in the future by its own clock, so such an end is repeated with its time. */
@@ -180,9 +207,15 @@ export class Channel {
       );
       const status = service?.statusOf?.(response) ?? response.status;
       const maxPauseMs = service === undefined ? MAX_WEBHOOK_PAUSE_MS : MAX_CHAT_PAUSE_MS;
-      const pauseMs = Math.min(maxPauseMs, requestedPauseMs({ ...response, status }, nowMs()));
-      const error = `${route} responded with HTTP ${status}${hintOf(status, pauseMs, service)}`;
-      const failure = status >= 200 && status < 300 ? undefined : { target, status, error };
+      const requestedMs = Math.min(maxPauseMs, requestedPauseMs({ ...response, status }, nowMs()));
+      const lasting = requestedMs === 0 ? service?.lastingErrorOf?.(response) : undefined;
+      const pauseMs = lasting?.pauseMs ?? requestedMs;
+      const advice = lasting?.advice ?? adviceOn(status, service);
+      const error = `${route} responded with HTTP ${status}${hintOf(advice, pauseMs)}`;
+      const failure =
+        status >= 200 && status < 300
+          ? undefined
+          : { target, status, error, movedChat: service?.movedChatOf?.(response) };
       if (pauseMs > 0) this.#limit.pause(pauseMs, failure);
       return failure ?? { target, status, serverMs: Date.parse(response.headers["date"] ?? "") };
     } catch (error) {
@@ -217,7 +250,9 @@ export class Channel {
       }
     } catch (error) {
       signal.throwIfAborted();
-      deliveries.push({ target, error: `e-mail through ${target} failed: ${asRingtideError(error).message}` });
+      const { message: reason, details } = asRingtideError(error);
+      const status = typeof details["status"] === "number" ? details["status"] : undefined;
+      deliveries.push({ target, status, error: `e-mail through ${target} failed: ${reason}` });
     }
     for (const delivery of deliveries) onDelivery?.(this.#name, delivery);
     return { deliveries, deferred };
@@ -248,8 +283,13 @@ function endedBy(alert: AlertMessage, timeMs: number): AlertMessage {
     : alert;
 }
 
-function hintOf(status: number, pauseMs: number, service: ChatService | undefined): string {
-  if (status >= 300 && status < 400) return " (redirects are not followed)";
-  if (status >= 400 && status <= 404 && service !== undefined) return ` (${service.advice})`;
-  return pauseMs > 0 ? ` (requests pause for ${durationText(pauseMs)})` : "";
+function adviceOn(status: number, service: ChatService | undefined): string | undefined {
+  if (status >= 300 && status < 400) return "redirects are not followed";
+  return status >= 400 && status <= 404 ? service?.advice : undefined;
+}
+
+function hintOf(advice: string | undefined, pauseMs: number): string {
+  const hints = advice === undefined ? [] : [advice];
+  if (pauseMs > 0) hints.push(`requests pause for ${durationText(pauseMs)}`);
+  return hints.length === 0 ? "" : ` (${hints.join("; ")})`;
 }

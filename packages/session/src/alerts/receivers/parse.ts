@@ -129,7 +129,7 @@ function parseReceiver(name: string, fields: unknown): Receiver {
 }
 
 function settingsOf(kind: ReceiverKind): readonly string[] {
-  if (kind === "email") return ["smtp", "from", "user", "password", "tls"];
+  if (kind === "email") return ["smtp", "from", "user", "password", "tls", "helo"];
   return kind === "telegram" ? ["chat", "headers", "proxy"] : ["headers", "proxy"];
 }
 
@@ -203,11 +203,17 @@ function parseSmtpServer(subject: string, fields: Fields): SmtpServer {
   const { tls = port === 465 ? "implicit" : "starttls" } = fields;
   if (tls !== "starttls" && tls !== "implicit" && tls !== "none")
     throw invalid(`"tls" of ${subject} must be "starttls", "implicit" or "none"`);
-  if (user === undefined && password === undefined) return { host, port, tls };
+  const helo = fields["helo"] === undefined ? undefined : parseHelo(subject, fields["helo"]);
+  if (user === undefined && password === undefined) return { host, port, tls, helo };
   if (typeof user !== "string" || typeof password !== "string" || user === "" || password === "")
     throw invalid(`${subject} needs both "user" and "password" as strings, or neither`);
   if (tls === "none") throw invalid(`${subject} would send its password unencrypted: use TLS, or no login`);
-  return { host, port, tls, login: { user, password } };
+  return { host, port, tls, helo, login: { user, password } };
+}
+
+function parseHelo(subject: string, helo: unknown): string {
+  if (typeof helo === "string" && /^(?:[\w.-]{1,255}|\[(?:IPv6:)?[\da-f:.]+\])$/i.test(helo)) return helo;
+  throw invalid(`"helo" of ${subject} must be a host name such as db1.example.com, or an address such as [192.0.2.1]`);
 }
 
 function parseUrl(subject: string, text: unknown): URL {

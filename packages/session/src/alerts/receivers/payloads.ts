@@ -2,7 +2,7 @@
 
 import { printable, utf8Bytes } from "@ringtide/common";
 import type { AlertMessage } from "../../receivers.ts";
-import { abbreviated, pairsText } from "./digest.ts";
+import { abbreviated, linksOf, pairsText } from "./digest.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -13,6 +13,7 @@ const NO_END = "0001-01-01T00:00:00Z";
 /** Chat services truncate or split messages from about 4,000 characters on, possibly inside a code span. */
 const MAX_TEXT_LENGTH = 3500;
 const MAX_SPAN_LENGTH = 200;
+const MAX_LINKS_LENGTH = 1500;
 
 export function alertmanagerBody(cluster: string, alerts: readonly AlertMessage[], nowMs: number): string {
   return JSON.stringify(
@@ -126,13 +127,20 @@ function fingerprintOf(labels: Labels): string {
   return [high, low].map((half) => half.toString(16).padStart(8, "0")).join("");
 }
 
-/** The message that Slack or Mattermost displays, with one line per alert. */
+/** The message that Slack or Mattermost displays, with one line per alert and per link. */
 function textOf(alerts: readonly AlertMessage[]): string {
+  let links = "";
+  // The rest of a label could be markup.
+  for (const { url } of linksOf(alerts)) if (links.length + url.length < MAX_LINKS_LENGTH) links += `\n${url}`;
+  return linesOf(alerts, MAX_TEXT_LENGTH - links.length) + links;
+}
+
+function linesOf(alerts: readonly AlertMessage[], maxLength: number): string {
   let text = "";
   for (const [index, alert] of alerts.entries()) {
     const parts = [alert.name, pairsText(alert.instance), pairsText(alert.annotations)].filter((part) => part !== "");
     const line = `${statusOf(alert).toUpperCase()} ${parts.map(codeSpan).join(" ")}\n`;
-    if (text.length + line.length > MAX_TEXT_LENGTH) {
+    if (text.length + line.length > maxLength) {
       const firing = alerts.slice(index).filter((other) => statusOf(other) === "firing").length;
       return `${text}and ${alerts.length - index} more, ${firing} of them firing`;
     }
