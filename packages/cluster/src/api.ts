@@ -3,6 +3,7 @@ import type { OwnSchema } from "@ringtide/engine";
 import type { FormationRecord } from "./base/members.ts";
 import type { NodeStatus } from "./base/status.ts";
 import type { Widening, WideningReport } from "./base/widening.ts";
+import type { ClusterChanges } from "./coordinator/cluster-changes.ts";
 import type { ConsoleCalls } from "./coordinator/console-calls.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { DevicePlace } from "./coordinator/data-router.ts";
@@ -46,6 +47,7 @@ export interface ClusterData {
 /** The interface through which sessions and listeners use the cluster. */
 export interface ClusterApi {
   readonly data: ClusterData;
+  readonly changes: Omit<ClusterChanges, "readers">;
   readonly deletions: Omit<ClusterDeletions, "calls">;
   /** This node's copy of the state that all nodes share. */
   readonly metaState: MetaState;

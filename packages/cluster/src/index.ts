@@ -66,6 +66,7 @@ export {
 export { newestReplica, voterSets, votingMembers } from "./base/voters.ts";
 export { requireWritable } from "./base/writable.ts";
 export { asClientError } from "./coordinator/client-error.ts";
+export type { Changes } from "./coordinator/cluster-changes.ts";
 export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesRequest } from "./coordinator/node-queries.ts";

@@ -1,5 +1,6 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
+import type { ChangeTracker } from "./changed.ts";
 import type { Feed, FeedPosition, FeedUpdate, KnownPosition } from "./feeds/feed.ts";
 import type { PieceRequest, ReplicaUsage, SeriesPiece, TimeRange } from "./reads.ts";
 import type { DevicesRequest, LastVisitor, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "./scans.ts";
@@ -431,6 +432,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    */
   replaceFile(name: string, path: string): Promise<void>;
   readonly salvager: FileSalvage;
+  readonly changes: ChangeTracker;
   close(): Promise<void>;
   /**
    * Stops all work except reads. The replica's disk state no longer changes, so another instance can take it over. A

@@ -3,6 +3,7 @@
 import type { PathPattern } from "@ringtide/common";
 import type { TimeRange } from "./reads.ts";
 import type { ScanOutput, ScanRequest } from "./scans.ts";
+import type { Command, Removal, SetBordersCommand } from "./writes.ts";
 
 /**
  * A place in a group's log. Indexes repeat after a forced quorum or a restore, so each stretch of the log between two such
@@ -87,8 +88,41 @@ export interface ReplicaChanges {
   deletions(after: number, upTo: number, patterns: readonly PathPattern[]): AsyncIterable<ChangedDeletion>;
   /** Call it after reading the deletions and the rows. It reads no file. */
   gaps(since: LogPosition, patterns: readonly PathPattern[]): Promise<readonly Gap[]>;
-  /** Returns the borders of the matching series, ordered by path. Call it after reading the rows. */
-  borders(patterns: readonly PathPattern[]): Promise<readonly Border[]>;
+  /** Returns the borders of the matching series that lie after a time, by path. Call it after reading the rows. */
+  borders(patterns: readonly PathPattern[], after?: bigint): Promise<readonly Border[]>;
   /** Scans only the memtables, and the files with rows after the index. The values are the current ones. */
   scanAfter(index: number, request: ScanRequest): AsyncGenerator<ScanOutput>;
+}
+
+export interface RemovalRequest {
+  readonly command: Command;
+  /** Returns the time before which the TTL hides a device's points. */
+  readonly visibleFrom: (device: string) => bigint;
+  /** No border is put after this time. */
+  readonly now: bigint;
+}
+
+/** Finds the `Removal` of a command on the leader. Call the steps in this order, once all earlier entries are applied. */
+export interface RemovalSearch {
+  /** Call it for all rows that enter the log before the command, unless they were applied before the first step. */
+  noteWritten(span: TimeRange & { readonly device: string }): void;
+  match(): Promise<void>;
+  /** The only step that reads files, which the caller must hold. It may be aborted. */
+  findEarlierPoints(signal: AbortSignal): Promise<void>;
+  findVersions(): Promise<void>;
+  /** Undefined if the command trims no device. Append the command without yielding. */
+  result(): Removal | undefined;
+}
+
+/** What the replica's host needs to keep its changes. */
+export interface ChangeTracker extends ReplicaChanges {
+  /** True once the group has had a history with a name. */
+  readonly hasBegun: boolean;
+  /** Keeps marks of the next entries in this much memory, or none with 0. `now` ends the marks that are being extended. */
+  keepMarks(bytes: number): void;
+  /** Ends the history after the last applied entry. All replicas must call it at the same place in the log. */
+  fork(): void;
+  searchRemoval(request: RemovalRequest): RemovalSearch;
+  /** Yields the commands that put the border of each device at its first point, or at `now` if that is earlier. */
+  firstBorders(now: bigint, signal: AbortSignal): AsyncIterable<SetBordersCommand>;
 }

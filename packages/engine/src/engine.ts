@@ -22,6 +22,7 @@ import type {
   SnapshotManifest,
   StateDigest,
 } from "./api.ts";
+import { Changes } from "./changes/replica-changes.ts";
 import { applyCommand } from "./commands/apply.ts";
 import { checkPayload } from "./commands/check.ts";
 import { decodeCommand } from "./commands/commands.ts";
@@ -32,16 +33,20 @@ import type { DataFile } from "./files/data-file.ts";
 import { DataFiles, findFault } from "./files/data-files.ts";
 import { identityOf, tidyDirectory } from "./files/directory.ts";
 import { verifyFiles } from "./files/verify.ts";
+import { Marks } from "./memory/marks.ts";
 import { ReplicaState } from "./memory/state.ts";
 import {
   DEFAULT_BLOCK_ROWS,
   DEFAULT_COMPACTION_BYTES_PER_SECOND,
   DEFAULT_MAX_BATCH_ROWS,
+  DEFAULT_MINUTE_TICKS,
   type EngineOptions,
 } from "./options.ts";
+import type { ReadLimits } from "./reading/eras.ts";
 import { LastValues } from "./reading/last.ts";
 import { Reader } from "./reading/reader.ts";
 import { Usage } from "./reading/usage.ts";
+import type { ReadableReplica } from "./scanning/device-queue.ts";
 import { type ExportSource, exportSnapshot } from "./snapshot/export.ts";
 import { type InstallOptions, installSnapshot } from "./snapshot/install.ts";
 import { exportRange } from "./snapshot/range.ts";
@@ -63,6 +68,7 @@ import { Salvager } from "./writing/salvager.ts";
 export class Engine implements ReplicaStorage {
   readonly group: GroupNumber;
   readonly salvager: Salvager;
+  readonly changes: Changes;
   readonly #options: EngineOptions;
   readonly #state: ReplicaState;
   readonly #flusher: Flusher;
@@ -143,10 +149,25 @@ export class Engine implements ReplicaStorage {
     this.usage = (storageGroups) => this.#activities.run(() => usage.of(storageGroups));
     const run = <T>(step: () => Promise<T>) => this.#activities.run(step);
     this.findEmptyDevices = (request) => findEmptyDevices({ state, files, flushing, clock, run }, request);
-    this.#reader = new Reader({
-      ...{ state, files: () => files.list, flushing, clock },
-      lastValues: new LastValues(options.indexCache, this.#files),
-      limits: { maxBatchRows: options.maxBatchRows ?? DEFAULT_MAX_BATCH_ROWS, targetRows: blockRows },
+    const replica = { state, files: () => files.list, flushing };
+    const limits = { maxBatchRows: options.maxBatchRows ?? DEFAULT_MAX_BATCH_ROWS, targetRows: blockRows };
+    this.#reader = new Reader({ ...replica, clock, lastValues: new LastValues(options.indexCache, files), limits });
+    this.changes = this.#createChanges(replica, limits);
+  }
+
+  #createChanges(replica: ReadableReplica, limits: ReadLimits): Changes {
+    const { slotStrategy, clock, minuteTicks = DEFAULT_MINUTE_TICKS } = this.#options;
+    return new Changes({
+      replica,
+      limits,
+      slotStrategy,
+      clock,
+      store: this.#store,
+      slots: this.slots,
+      joinTicks: minuteTicks,
+      pending: () => this.#flusher.queue.map(({ captured }) => captured),
+      appliedIndex: () => this.#appliedIndex,
+      hold: () => this.hold(),
     });
   }
 
@@ -164,7 +185,8 @@ export class Engine implements ReplicaStorage {
       await makeDirectory(disk, directory);
     const manifest = stored.files.map((record) => identityOf(group, record));
     await tidyDirectory(disk, directory, manifest, logger);
-    const state = await ReplicaState.restore(options.slotStrategy, stored, new Pacer(options.clock));
+    const marks = new Marks(options.minuteTicks ?? DEFAULT_MINUTE_TICKS);
+    const state = await ReplicaState.restore(options.slotStrategy, stored, marks, new Pacer(options.clock));
     const files = await DataFiles.open(options, stored.files);
     try {
       return new Engine(options, store, stored, state, files);
@@ -275,11 +297,11 @@ export class Engine implements ReplicaStorage {
   apply(index: number, payload: Uint8Array): ApplyOutcome {
     this.#advance(index);
     if (this.#oldestIndex === 0) this.#oldestIndex = index;
-    const { request, command, pathsNest, epoch, visible } = decodeCommand(payload);
+    const { request, command, pathsNest, epoch, visible, removal } = decodeCommand(payload);
     // Not recorded in the request table: the sender retries at the group that now owns the slots.
     if (epoch !== this.epoch)
       return { ok: false, code: "SLOT_NOT_OWNED", message: `group ${this.group} has split at ${this.epoch}` };
-    const rules = { autoCreate: this.#options.autoCreateSeries, pathsNest, visible };
+    const rules = { autoCreate: this.#options.autoCreateSeries, pathsNest, visible, removal };
     return this.#state.requests.once(request, () => applyCommand(this.#state, index, command, rules));
   }
 

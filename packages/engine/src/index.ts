@@ -16,6 +16,7 @@ export {
   isShared,
   markPathsNest,
   removesEmpty,
+  withRemoval,
   withVisibleRows,
 } from "./commands/commands.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";
@@ -56,7 +57,7 @@ export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { CACHED_LAST_DEVICES } from "./reading/reader.ts";
 export { TaskReader } from "./reading/tasks/task-reader.ts";
-export { ALL_TIMES } from "./reads.ts";
+export { ALL_TIMES, earlier, later } from "./reads.ts";
 export { oneRun } from "./scanning/run-collector.ts";
 export { devicesAt } from "./scans.ts";
 export { shownFormat } from "./schema/creations.ts";

@@ -43,6 +43,8 @@ export interface EngineOptions {
   readonly maxEntryBytes: number;
   /** The cluster's precision. If given, `check` refuses rows beyond the year 9999. If left out, it accepts any time. */
   readonly timeLimit?: Precision | undefined;
+  /** The ticks in a minute, up to which rows share a span of changes. Default: that of milliseconds. */
+  readonly minuteTicks?: number;
   /** The rows per merged block. Must be the same on all replicas, because their files depend on it. */
   readonly blockRows?: number;
   /** The maximum number of rows in a result batch. */
@@ -67,6 +69,7 @@ export interface EngineOptions {
   readonly onFailure?: (error: RingtideError) => void;
 }
 
+export const DEFAULT_MINUTE_TICKS = 60_000;
 export const DEFAULT_BLOCK_ROWS = 4096;
 export const DEFAULT_MAX_BATCH_ROWS = 16_384;
 export const DEFAULT_COMPACTION_BYTES_PER_SECOND = 16 * 1024 * 1024;

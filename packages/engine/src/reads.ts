@@ -8,6 +8,16 @@ export interface TimeRange {
 
 export const ALL_TIMES: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
+export function earlier(a: bigint, b: bigint): bigint {
+  if (a < b) return a;
+  return b;
+}
+
+export function later(a: bigint, b: bigint): bigint {
+  if (a < b) return b;
+  return a;
+}
+
 /**
  * Counts the data file blocks that a read touches: those with requested points in its time range, and those that it
  * decodes. Blocks that are answered from statistics or lie beyond a LIMIT are not decoded.

@@ -294,6 +294,40 @@ export interface InsertPlainCommand {
   readonly inserts: readonly { readonly request: RequestId; readonly rows: readonly PlainRow[] }[];
 }
 
+/** Gives the group's current history a name, unless it has one. Requires the feature `changesSince`. */
+export interface NameHistoryCommand {
+  readonly kind: "nameHistory";
+  readonly name: number;
+}
+
+/** Gives borders to devices that may have lost rows before the feature `changesSince`, which it requires. */
+export interface SetBordersCommand {
+  readonly kind: "setBorders";
+  readonly borders: readonly { readonly deviceId: number; readonly time: bigint }[];
+}
+
+/** Devices that a command leaves without an earlier point. */
+export interface TrimmedDevices {
+  /** It may include the ids of devices that the command does not match. */
+  readonly ids: IdRuns;
+  /** Their deletions that begin up to this time are trims. */
+  readonly through: bigint;
+  /** Their new border. MIN_TIME if they lose no rows. */
+  readonly border: bigint;
+}
+
+/**
+ * What the leader has found out about the rows that a command removes. Applying an entry reads no data files, so it is
+ * appended to the entry. Requires the feature `changesSince`.
+ */
+export interface Removal {
+  readonly trimmed: readonly TrimmedDevices[];
+  /** None of their removed rows was written after this log index. It may exceed that of the entry. */
+  readonly version: number;
+  /** True if some devices count as trimmed only because they could not be read. */
+  readonly isGuessed: boolean;
+}
+
 /** A command in a data group's log. It is atomic, except in a shared entry, where each insert is atomic on its own. */
 export type Command =
   | { readonly kind: "insertBatches"; readonly inserts: readonly BatchInsert<string | number>[] }
@@ -327,6 +361,8 @@ export type Command =
   | WidenSeriesCommand
   | ImportCommand
   | ReplaceFileCommand
+  | NameHistoryCommand
+  | SetBordersCommand
   /** Deletes all series below the storage group. */
   | (Undoable & { readonly kind: "dropStorageGroup"; readonly storageGroup: string });
 
@@ -343,6 +379,7 @@ export interface DecodedCommand {
   readonly command: Command;
   /** Present when the group must record the command's changes for sync. Empty unless the command deletes. */
   readonly visible?: VisibleRows;
+  readonly removal?: Removal;
 }
 
 /** A write as a leader receives it: a command whose single rows still have to be prepared for the log. */

@@ -158,6 +158,8 @@ export interface ClusterOptions {
   readonly generationIntervalMs?: number;
   /** For tests: the rows of a merged block. Data files depend on it, so all nodes need the same value. */
   readonly blockRows?: number | undefined;
+  /** For tests: the memory of the marks of one replica. It always has room for one. */
+  readonly marksBytes?: number | undefined;
 
   /** Runs a query fragment on a replica. The query package implements this function, and sets `bufferedBytes`. */
   readonly runFragment: (

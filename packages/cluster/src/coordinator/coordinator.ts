@@ -32,6 +32,7 @@ import { AppliedIndexes } from "./applied-indexes.ts";
 import { asClientError } from "./client-error.ts";
 import { type Consistency, GroupReader, type OnServed, type Served } from "./group-reader.ts";
 import { LeaderCall } from "./leader-call.ts";
+import { LeaderReads } from "./leader-reads.ts";
 import { Leaders } from "./leaders.ts";
 import { MetaReader } from "./meta-reader.ts";
 import { ClusterUsage } from "./usage.ts";
@@ -88,6 +89,7 @@ const META_CATCH_UP_MS = 1000;
 export class Coordinator {
   readonly reader: GroupReader;
   readonly usage: ClusterUsage;
+  readonly leaderReads: LeaderReads;
   readonly #parts: CoordinatorParts;
   readonly #leaders: Leaders;
   readonly #leaderCall: LeaderCall;
@@ -119,6 +121,11 @@ export class Coordinator {
     const reading = { ...parts, clock, leaders, leaderCall, appliedIndexes, fallbacks };
     this.reader = new GroupReader({ ...reading, resumptions });
     this.usage = new ClusterUsage({ ...reading, reader: this.reader });
+    this.leaderReads = new LeaderReads({
+      ...reading,
+      reader: this.reader,
+      otherTable: (known, deadline, signal) => this.otherTable(known, deadline, signal),
+    });
     this.#metaRaft = parts.replicas.require(META_GROUP).raft;
     this.#metaReader = new MetaReader({ ...reading, metaRaft: this.#metaRaft });
   }

@@ -24,6 +24,8 @@ export interface ReadOptions {
   readonly onServed: OnServed;
   /** The series that the query may see; it behaves as if no others existed. Undefined means all. */
   readonly visible: VisiblePart | undefined;
+  /** Also reads the points that the TTL hides, as far as expiry has not deleted them yet. */
+  readonly showsExpired?: boolean | undefined;
   /** See FragmentOptions. */
   readonly query?: number;
 }
@@ -106,7 +108,7 @@ export class ReadView {
   }
 
   expired(patterns: readonly string[]): readonly Expired[] {
-    return this.#parts.expired(patterns);
+    return this.#how.showsExpired === true ? [] : this.#parts.expired(patterns);
   }
 
   ttlMsOf(device: string): number | undefined {

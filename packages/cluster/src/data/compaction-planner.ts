@@ -2,6 +2,7 @@ import { FOREVER_MS, type GroupNumber, groupName, type Ttl } from "@ringtide/com
 import { type DeadFile, positionsOf, type ReplicaStorage, rewriteRoomBytes, type SlowFiles } from "@ringtide/engine";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
+import type { AwaitedReaders } from "./awaited-readers.ts";
 import { Cleaning } from "./cleaning.ts";
 import { type CompactionPolicy, filesToCompact, limitOf, runsOfAll, sizeOf, stretchesOf } from "./files-to-compact.ts";
 import { SlowFileQueue } from "./slow-file-queue.ts";
@@ -25,6 +26,7 @@ export interface CompactionPlannerParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly storage: () => ReplicaStorage;
   readonly policy: PlannerPolicy;
+  readonly readers: Pick<AwaitedReaders, "indexes">;
   readonly metaState: {
     readonly ttls: readonly Ttl[];
     readonly isSplitting: boolean;
@@ -216,7 +218,7 @@ export class CompactionPlanner {
 
   #stretches(): readonly ReturnType<ReplicaStorage["files"]>[] {
     const storage = this.#parts.storage();
-    return stretchesOf(storage.files(), positionsOf(storage.feeds()));
+    return stretchesOf(storage.files(), [...positionsOf(storage.feeds()), ...this.#parts.readers.indexes()]);
   }
 
   #limit(): number {

@@ -47,6 +47,8 @@ import { DiskSpace, type SpaceUse } from "../health/disk-watch.ts";
 import type { FullNode } from "../health/node-series.ts";
 import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
+import { AwaitedReaders, type AwaitedReadersParts, NO_UNREAD_ROWS } from "./awaited-readers.ts";
+import { ChangeTracking, type ChangeTrackingParts } from "./change-tracking.ts";
 import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
 import type { ExportsView } from "./expiry-task.ts";
@@ -67,6 +69,7 @@ import type { SyncedWritesParts } from "./synced-writes.ts";
 interface MetaStateView extends LeaderRules {
   readonly encoderVersion: EncoderVersion;
   readonly isReadOnly: boolean;
+  readonly hasUntrackedData: boolean;
   readonly ttls: readonly Ttl[];
   readonly exports: ExportsView;
   readonly templates: KnownTemplates;
@@ -90,7 +93,11 @@ export interface Replica extends OpenedStorage {
   readonly core: RaftCore;
 }
 
-export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace"> {
+export interface DataGroupParts
+  extends Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace" | "removals" | "readers">,
+    Pick<ChangeTrackingParts, "random" | "hasReaders" | "marksBytes"> {
+  readonly changeReaders: AwaitedReadersParts["readers"];
+  readonly slots: AwaitedReadersParts["slots"];
   readonly peers: Pick<Peers, "diskLevelOf" | "isLogFull" | "livenessOf">;
   readonly shares: GroupShares;
   readonly machine: DataMachine;
@@ -145,6 +152,7 @@ export class DataGroup implements GroupReplica {
   readonly #feeds: FeedRanges;
   readonly #writes: LeaderWrites;
   readonly #seriesExpiry: SeriesExpiry;
+  readonly #tracking: ChangeTracking;
   readonly #splitting: Splitting;
   readonly #splitProposer: SplitProposer;
   readonly #forgetDisk: () => void;
@@ -172,8 +180,12 @@ export class DataGroup implements GroupReplica {
       voters: () => raft.status().configuration.voters,
     });
     this.#retention = retentionByRoom(policy, diskWatch);
+    const { clock, slots } = parts;
+    const readers = new AwaitedReaders({ clock, slots, storage: () => this.storage, readers: parts.changeReaders });
     this.#files = new FileMaintenance({
       ...parts,
+      readers,
+      removals: () => this.#writes.removals,
       storage: () => this.storage,
       leaderLog: () => this.#writes.ownLog(),
       isShortOfSpace: () => !this.#diskSpace.acceptsRows,
@@ -190,15 +202,8 @@ export class DataGroup implements GroupReplica {
       storage: () => this.storage,
       requireLeader: () => this.#requireLeader(),
     });
-    this.#seriesExpiry = new SeriesExpiry({
-      ...parts,
-      group: raft.group,
-      intervalMs: policy.expiryIntervalMs,
-      storage: () => this.storage,
-      expired: () => parts.expiredSeries(parts.series.fullNodes(raft.status().peers)),
-      flush: () => this.#files.flushToFile(),
-      remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
-    });
+    this.#seriesExpiry = this.#createSeriesExpiry(readers);
+    this.#tracking = this.#createTracking();
     this.#splitting = new Splitting({
       ...parts,
       storage: () => this.storage,
@@ -207,6 +212,44 @@ export class DataGroup implements GroupReplica {
     this.#splitProposer = new SplitProposer({ ...parts, storage: () => this.storage, files: this.#files });
     this.#forgetDisk = diskWatch.heed((level) => raft.refuseEntries(level === 2));
     this.#watchDamage();
+  }
+
+  /** A tenant that is refused new series cannot wait for readers, any more than a disk without room. */
+  #createSeriesExpiry(readers: AwaitedReaders): SeriesExpiry {
+    const parts = this.#parts;
+    const { raft, policy, series, clock, writeTimeoutMs } = parts;
+    const fullNodes = (): readonly FullNode[] => series.fullNodes(raft.status().peers);
+    const mayWait = (): boolean => this.#files.hasRoom() && fullNodes().length === 0;
+    return new SeriesExpiry({
+      ...parts,
+      group: raft.group,
+      intervalMs: policy.expiryIntervalMs,
+      storage: () => this.storage,
+      expired: async () => {
+        const cutoffs = await parts.expiredSeries(fullNodes());
+        return mayWait() ? readers.limit(cutoffs) : cutoffs;
+      },
+      unreadRows: async (maxTime) =>
+        mayWait()
+          ? readers.unreadRows(maxTime, this.#writes.ownLog(), new Deadline(clock, writeTimeoutMs))
+          : NO_UNREAD_ROWS,
+      flush: () => this.#files.flushToFile(),
+      remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, writeTimeoutMs),
+    });
+  }
+
+  #createTracking(): ChangeTracking {
+    return new ChangeTracking({
+      ...this.#parts,
+      group: this.group,
+      storage: () => this.storage,
+      leaderLog: () => this.#writes.ownLog(),
+      hasRoom: () => this.#diskSpace.acceptsRows,
+    });
+  }
+
+  prepareChanges(): Promise<void> | undefined {
+    return this.#tracking.prepare();
   }
 
   get storage(): ReplicaStorage {
@@ -388,12 +431,14 @@ export class DataGroup implements GroupReplica {
     if (nowMs < this.#nextMaintenanceMs || this.raft.stopped !== undefined) return;
     this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
     this.#truncatePrefix();
+    this.#tracking.tick();
     if (this.#isDamaged) this.#noteDamage();
     this.#parts.leadership.tick();
     const { role, leaderReady } = this.raft.status();
     if (role !== "leader") this.#seriesExpiry.forget();
     if (role !== "leader" || this.#machine.isSplitting) return;
     if (leaderReady) this.#seriesExpiry.tick();
+    if (leaderReady) this.#tracking.upgradeTask.tick();
     this.#files.tick();
     this.#feeds.tick();
     this.#splitProposer.tick();

@@ -3,6 +3,7 @@ import type { ApplyOutcome, ReplicaStorage } from "@ringtide/engine";
 import { type Configuration, decodeConfiguration, type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { StateMachine } from "../group/applier.ts";
+import { FORCED_SEQUENCE } from "../group/force.ts";
 import type { GroupShares } from "../group/group-host.ts";
 import { encodeGroupState } from "../group/group-state.ts";
 import { decodeFlush } from "./flush-entry.ts";
@@ -88,6 +89,7 @@ export class DataMachine implements StateMachine {
         return { ok: true, affected: 0 };
       case EntryKind.CONFIG_CHANGE:
         this.#configuration = decodeConfiguration(entry.payload);
+        if (entry.sequence === FORCED_SEQUENCE) this.#storage.changes.fork();
         this.#storage.skip(entry.index);
         return { ok: true, affected: 0 };
       case EntryKind.SPLIT:

@@ -14,12 +14,15 @@ import {
   type ExpiredDevices,
   type ExpiredFiles,
   encodeCommand,
+  later,
   type ReplicaStorage,
 } from "@ringtide/engine";
 import type { ChangeFeed, DeletedExport, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
+import { type AwaitedReaders, NO_UNREAD_ROWS, type UnreadRows } from "./awaited-readers.ts";
 import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
+import type { Removals } from "./removals.ts";
 
 /** The export tasks that have a change feed. */
 export interface ExportsView {
@@ -38,7 +41,7 @@ interface ExpiryTaskParts extends TaskPorts {
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
     readonly exports: ExportsView;
   };
-  /** True while there is plenty of disk space. Expired points then stay until sync targets and archives have them. */
+  /** True while there is plenty of disk space. Expired points then stay until sync targets, archives and readers have them. */
   readonly hasRoom: () => boolean;
   /** True while the group rejects rows for lack of disk space. */
   readonly isShortOfSpace: () => boolean;
@@ -48,9 +51,21 @@ interface ExpiryTaskParts extends TaskPorts {
    */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
   readonly leaderLog: () => LeaderLog;
+  readonly removals: () => Removals;
+  readonly readers: AwaitedReaders;
   readonly writeTimeoutMs: number;
   /** Called with the files to rewrite, once their expired points are deleted. */
   readonly rewrite: (files: readonly DeadFile[]) => void;
+}
+
+interface Round {
+  readonly log: LeaderLog;
+  readonly unread: UnreadRows;
+  /** True if points that an awaited feed lacks may be deleted when disk space is low. */
+  readonly mayLose: boolean;
+  hasWarned: boolean;
+  /** False once a device has kept its points for a reader. */
+  isComplete: boolean;
 }
 
 /** One deletion names at most this many devices, because applying it cannot yield. */
@@ -103,10 +118,10 @@ export class ExpiryTask extends PeriodicTask {
     return this.#round(isRegular);
   }
 
-  /** True when rows are rejected, or space is low and points kept for sync targets or archives may be using some. */
+  /** True when rows are rejected, or space is low and points kept for sync targets, archives or readers may be using some. */
   #isHurried(): boolean {
-    const { isShortOfSpace, hasRoom } = this.#parts;
-    return isShortOfSpace() || (this.#awaitedFeeds().length > 0 && !hasRoom());
+    const { isShortOfSpace, hasRoom, readers } = this.#parts;
+    return isShortOfSpace() || ((this.#awaitedFeeds().length > 0 || readers.indexes().length > 0) && !hasRoom());
   }
 
   #awaitedFeeds(): readonly AwaitedFeed[] {
@@ -119,42 +134,69 @@ export class ExpiryTask extends PeriodicTask {
   }
 
   async #round(mayLose: boolean): Promise<void> {
-    const { storage, expired, leaderLog, rewrite, hasRoom, group, logger, clock, writeTimeoutMs } = this.#parts;
-    const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
-    for (const { devices, to } of toDelete) {
-      let hasWarned = false;
-      for (const some of batchesByPath(devices, DEVICES_A_COMMAND, (device) => device)) {
-        const log = leaderLog();
-        const deadline = new Deadline(clock, writeTimeoutMs);
-        // The deletion also covers the writes that precede it in the log. Each is applied first, or seen by the watcher.
-        let unappliedFrom: bigint | undefined;
-        const stopWatching = log.watch((spans) => {
-          for (const { from } of spans) if (from <= (unappliedFrom ?? to)) unappliedFrom = from;
-        });
-        try {
-          await log.drain(deadline);
-        } finally {
-          stopWatching();
-        }
-        // Nothing yields from here to the append.
-        const lacked = this.#lackedBefore({ devices: some, to }, unappliedFrom);
-        // Old points may have been written since the search, for example by UNDO DELETION.
-        const isAwaited = this.#awaitedFeeds().some(({ feed }) => lacked.lackedBy.includes(feed));
-        if (isAwaited && (hasRoom() || !mayLose)) return;
-        if (lacked.lackedBy.length > 0 && !hasWarned) {
-          hasWarned = true;
-          logger.warn("deleting expired points that a sync target or export has not received", {
-            group: groupName(group),
-            feeds: lacked.lackedBy.join(),
-            from: String(lacked.from),
-            to: String(to),
-          });
-        }
-        const command: Command = { kind: "expireData", devices: some, to, ...lacked };
-        await log.append(encodeCommand(undefined, command, storage().epoch), NO_EFFECTS, deadline);
+    const { expired, leaderLog, rewrite, hasRoom, readers, clock, writeTimeoutMs } = this.#parts;
+    const cutoffs = await expired(hasRoom());
+    const { files, toDelete } = await this.#find(hasRoom() ? readers.limit(cutoffs) : cutoffs, mayLose);
+    if (toDelete.length === 0) return rewrite(files);
+    const log = leaderLog();
+    const maxTime = toDelete.map(({ to }) => to).reduce(later);
+    const unread = hasRoom()
+      ? await readers.unreadRows(maxTime, log, new Deadline(clock, writeTimeoutMs))
+      : NO_UNREAD_ROWS;
+    const round: Round = { log, unread, mayLose, hasWarned: false, isComplete: true };
+    try {
+      for (const { devices, to } of toDelete) {
+        round.hasWarned = false;
+        for (const some of batchesByPath(devices, DEVICES_A_COMMAND, (device) => device))
+          if (!(await this.#delete({ devices: some, to }, round))) return;
       }
+    } finally {
+      unread.close();
     }
-    rewrite(files);
+    // Otherwise the search for deleted points decides, because the files may stay as large as they are.
+    if (round.isComplete) rewrite(files);
+  }
+
+  /** Returns false if the round must end, because a feed lacks the points. */
+  async #delete({ devices: all, to }: ExpiredDevices, round: Round): Promise<boolean> {
+    const { storage, removals, hasRoom, group, logger, clock, writeTimeoutMs } = this.#parts;
+    const { unread, mayLose } = round;
+    const deadline = new Deadline(clock, writeTimeoutMs);
+    // The deletion also covers the writes that precede it in the log. Each is applied first, or seen by the watcher.
+    let unappliedFrom: bigint | undefined;
+    const stopWatching = round.log.watch((spans) => {
+      for (const { from } of spans) if (from <= (unappliedFrom ?? to)) unappliedFrom = from;
+    });
+    let devices = all;
+    // Nothing yields in here before the append.
+    const append = async (log: LeaderLog): Promise<boolean> => {
+      devices = all.filter((device) => !unread.mustStay(device, to));
+      round.isComplete &&= devices.length === all.length;
+      if (devices.length === 0) return true;
+      const lacked = this.#lackedBefore({ devices, to }, unappliedFrom);
+      // Old points may have been written since the search, for example by UNDO DELETION.
+      const isAwaited = this.#awaitedFeeds().some(({ feed }) => lacked.lackedBy.includes(feed));
+      if (isAwaited && (hasRoom() || !mayLose)) return false;
+      if (lacked.lackedBy.length > 0 && !round.hasWarned) {
+        round.hasWarned = true;
+        logger.warn("deleting expired points that a sync target or export has not received", {
+          group: groupName(group),
+          feeds: lacked.lackedBy.join(),
+          from: String(lacked.from),
+          to: String(to),
+        });
+      }
+      const command: Command = { kind: "expireData", devices, to, ...lacked };
+      await log.append(encodeCommand(undefined, command, storage().epoch), NO_EFFECTS, deadline);
+      return true;
+    };
+    try {
+      await round.log.drain(deadline);
+      const command: Command = { kind: "expireData", devices: all, to, lackedBy: [], from: to };
+      return await removals().propose(command, round.log, deadline, append, () => unread.versionOf(devices, to));
+    } finally {
+      stopWatching();
+    }
   }
 
   /** Chooses what to delete. With `mayLose`, that can be points that an awaited feed lacks, if disk space is low. */

@@ -32,6 +32,7 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
+import type { AwaitedReaders } from "./awaited-readers.ts";
 import {
   CompactionPlanner,
   type CompactionPlannerParts,
@@ -42,6 +43,7 @@ import { ExpiryTask, type ExportsView } from "./expiry-task.ts";
 import { sizeOf } from "./files-to-compact.ts";
 import { encodeFlush } from "./flush-entry.ts";
 import type { LeaderLog } from "./log-watch.ts";
+import type { Removals } from "./removals.ts";
 
 /** The settings that determine when the leader flushes, compacts and deletes expired points. */
 export interface FilePolicy extends PlannerPolicy {
@@ -75,6 +77,8 @@ export interface FileMaintenanceParts {
   readonly metrics: Metrics;
   readonly writeTimeoutMs: number;
   readonly leaderLog: () => LeaderLog;
+  readonly removals: () => Removals;
+  readonly readers: AwaitedReaders;
   /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
 }
@@ -98,6 +102,8 @@ const IDLE_MS = 60_000;
  * this goes through the log, so that all replicas have identical files.
  */
 export class FileMaintenance {
+  /** True while all replicas have plenty of disk space. */
+  readonly hasRoom: () => boolean;
   readonly #parts: FileMaintenanceParts;
   readonly #flushLimit: LogFlushLimit;
   readonly #expiry: ExpiryTask;
@@ -124,6 +130,7 @@ export class FileMaintenance {
       const isLow = diskWatch.freeBytes <= PLENTY * policy.diskLowWaterBytes;
       return !isLow && raft.status().peers.every(({ id }) => peers.diskLevelOf(id) === 0);
     };
+    this.hasRoom = hasRoom;
     this.#planner = new CompactionPlanner({ ...parts, group, hasRoom, onExpiredGone: () => this.#expiry.lookAgain() });
     this.#compactions = parts.metrics.counter({
       name: "ringtide_compactions_started_total",
@@ -148,6 +155,8 @@ export class FileMaintenance {
       isShortOfSpace: parts.isShortOfSpace,
       intervalMs: policy.expiryIntervalMs,
       leaderLog: parts.leaderLog,
+      removals: parts.removals,
+      readers: parts.readers,
       writeTimeoutMs,
       rewrite: (files) => this.#planner.noteExpired(files),
     });

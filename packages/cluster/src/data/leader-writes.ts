@@ -41,7 +41,8 @@ import { removeEmptiedDevices } from "./emptied-devices.ts";
 import { type FilterOptions, withChosenSeries } from "./filtered-deletions.ts";
 import { growingDevices, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
-import type { LeaderLog, Watcher } from "./log-watch.ts";
+import { type LeaderLog, NO_EFFECTS, type Watcher } from "./log-watch.ts";
+import { Removals, type RemovalsParts } from "./removals.ts";
 import type { RestoreRequest } from "./restore-request.ts";
 import { type RestoreHost, RestoringWrite } from "./restoring-write.ts";
 import { deleteUnchangedRows } from "./row-deletions.ts";
@@ -55,7 +56,7 @@ export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
   readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
-  readonly metaState: SyncedWritesParts["metaState"] & RestoreHost["metaState"] & {};
+  readonly metaState: SyncedWritesParts["metaState"] & RestoreHost["metaState"] & RemovalsParts["metaState"];
   readonly confirmMeta: RestoreHost["confirmMeta"];
   readonly series: Pick<NodeSeries, "fullNodes" | "mostValues">;
   readonly diskSpace: Pick<DiskSpace, "tenantRefusals">;
@@ -84,6 +85,7 @@ const MAX_STEP_BACK_MS = 60_000;
  * and a row without a timestamp gets one at which its device has no row.
  */
 export class LeaderWrites {
+  readonly removals: Removals;
   readonly #parts: LeaderWritesParts;
   readonly #synced: SyncedWrites;
   readonly #changes = new SchemaChanges();
@@ -97,6 +99,8 @@ export class LeaderWrites {
   constructor(parts: LeaderWritesParts) {
     this.#parts = parts;
     this.#synced = new SyncedWrites(parts);
+    const { storage, metaState, time } = parts;
+    this.removals = new Removals({ storage, metaState, time, visibleFrom: () => this.#synced.visibleFrom() });
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
@@ -110,9 +114,8 @@ export class LeaderWrites {
     let limits = this.#seriesLimits(status);
     if (limits !== undefined && (checked.rows !== undefined || checked.creates.size > 0))
       limits = await this.#refuseNewSeries(request.payload, checked, limits, new Deadline(clock, timeoutMs));
-    const synced = this.#synced.commandOf(request.payload, checked);
-    if (synced !== undefined && !this.#isRepeat(checked))
-      return this.#synced.propose(request.payload, synced, checked, this.#logOf(term, request), timeoutMs);
+    const examined = this.#proposeExamined(request.payload, checked, () => this.#logOf(term, request), timeoutMs);
+    if (examined !== undefined) return examined;
     // An import from another cluster carries its own series.
     const heedsTemplates = !metaState.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
@@ -137,16 +140,32 @@ export class LeaderWrites {
     }
   }
 
+  /** Returns undefined unless the leader must read the replica before it appends the write. */
+  #proposeExamined(
+    payload: Uint8Array,
+    checked: CheckedWrite,
+    logOf: () => LeaderLog,
+    timeoutMs: number,
+  ): Promise<Applied> | undefined {
+    const synced = this.#synced.commandOf(payload, checked);
+    const removing = this.removals.commandOf(payload, checked);
+    if ((synced ?? removing) === undefined || this.#isRepeat(checked)) return undefined;
+    const deadline = new Deadline(this.#parts.clock, timeoutMs);
+    const append = (log: LeaderLog): Promise<Applied> =>
+      synced === undefined
+        ? log.append(payload, checked, deadline)
+        : this.#synced.propose(payload, synced, checked, log, deadline.leftMs);
+    return removing === undefined ? append(logOf()) : this.removals.propose(removing, logOf(), deadline, append);
+  }
+
   async #proposeWithTimes(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
     const { clock, storage, options } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     const log = this.#logOf(this.#requireLeader().term, request);
     await log.drain(deadline);
-    const propose = (payload: Uint8Array, guarded: LeaderLog): Promise<Applied> => {
-      const synced = this.#isRepeat(checked) ? undefined : this.#synced.commandOf(payload, checked);
-      if (synced === undefined) return guarded.append(payload, checked, deadline);
-      return this.#synced.propose(payload, synced, checked, guarded, deadline.leftMs);
-    };
+    const propose = (payload: Uint8Array, guarded: LeaderLog): Promise<Applied> =>
+      this.#proposeExamined(payload, checked, () => guarded, deadline.leftMs) ??
+      guarded.append(payload, checked, deadline);
     const chosen = await withChosenSeries(request.payload, storage(), options, deadline);
     return await deleteUnchangedRows(chosen, { storage, log, deadline, propose });
   }
@@ -301,9 +320,10 @@ export class LeaderWrites {
 
   /** Proposes `expireDevices`. Later rows wait for it, because it may change the types of their series. */
   proposeExpiry(payload: Uint8Array, devices: readonly string[], timeoutMs: number): Promise<Applied> {
-    this.#requireLeader();
+    const deadline = new Deadline(this.#parts.clock, timeoutMs);
     const deletes = devices.map((device) => new PathPattern(device));
-    return this.#append({ session: 0, sequence: 0, payload }, { spans: [], creates: new Set(), deletes }, timeoutMs);
+    const append = (log: LeaderLog): Promise<Applied> => log.append(payload, { ...NO_EFFECTS, deletes }, deadline);
+    return this.removals.propose({ kind: "expireDevices", devices }, this.ownLog(), deadline, append);
   }
 
   /** Returns the next step needed before the insert's devices have their template series, if any. */

@@ -1,4 +1,4 @@
-import { type GroupNumber, groupName, type Kv, utf8Bytes } from "@ringtide/common";
+import { type GroupNumber, groupName, type Kv, TICKS_PER_MS, utf8Bytes } from "@ringtide/common";
 import {
   type CleaningTurns,
   checkSnapshot,
@@ -9,6 +9,7 @@ import {
   NEWEST_DIGEST_VERSION,
   presentFiles,
   type ReplicaStorage,
+  type SlotRun,
   type SplitPart,
 } from "@ringtide/engine";
 import type { GroupDisks } from "../base/group-disks.ts";
@@ -42,6 +43,8 @@ export interface DataGroupHost
       | "metaFreshness"
       | "ensureSeries"
       | "requestRepair"
+      | "changeReaders"
+      | "hasReaders"
     > {
   readonly disks: DataDisks;
   readonly indexCache: IndexCache;
@@ -55,7 +58,11 @@ export interface DataGroupHost
   readonly holds: (group: GroupNumber) => boolean;
   readonly onSplit: SplitHost["onSplit"];
   readonly shares: GroupShares;
+  readonly slotsOf: (group: GroupNumber) => readonly SlotRun[];
 }
+
+/** The marks of a replica take this part of its memtable budget. */
+const MARKS_SHARE = 1 / 16;
 
 /** Returns the location of a replica's files and records. */
 export function installOptions(
@@ -179,6 +186,7 @@ function engineOptions(
     maxEntryBytes: options.maxEntryBytes,
     ...(options.blockRows !== undefined && { blockRows: options.blockRows }),
     timeLimit: options.allowLateTimes ? undefined : options.precision,
+    minuteTicks: 60_000 * Number(TICKS_PER_MS[options.precision]),
     compactionBytesPerSecond: options.compactionBytesPerSecond,
     compactionTurn: Math.max(0, metaState.membersOf(group).indexOf(self)),
     keepFreeBytes: options.diskLowWaterBytes,
@@ -246,6 +254,9 @@ export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Pr
     directory: () => placeOf(host, group).directory,
     policy: options,
     metrics: options.ports.metrics,
+    random: options.ports.random,
+    slots: () => machine.storage.slots ?? host.slotsOf(group),
+    marksBytes: () => options.marksBytes ?? shares.memtableLimitBytes * MARKS_SHARE,
     writeTimeoutMs: options.writeTimeoutMs,
     createsSeries: options.autoCreateSchema,
     leadership: new Leadership({ ...parts, raft, metaState, home: () => metaState.homeOf(group) }),

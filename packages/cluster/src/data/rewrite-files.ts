@@ -4,6 +4,11 @@ import { EntryKind } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
 import type { FileMaintenanceParts } from "./file-maintenance.ts";
 
+type RewriteParts = Pick<
+  FileMaintenanceParts,
+  "raft" | "metaState" | "diskWatch" | "peers" | "policy" | "logger" | "writeTimeoutMs"
+>;
+
 /** Other compactions and splits get their turn between two requests. */
 const FILES_AT_ONCE = 16;
 
@@ -19,15 +24,7 @@ export function encodeRewrite(indexes: readonly number[]): Uint8Array {
  * split is pending, so the caller repeats the request until the files are gone.
  */
 export async function rewriteFiles(
-  {
-    raft,
-    metaState,
-    diskWatch,
-    peers,
-    policy,
-    logger,
-    writeTimeoutMs,
-  }: Omit<FileMaintenanceParts, "storage" | "leaderLog" | "isShortOfSpace">,
+  { raft, metaState, diskWatch, peers, policy, logger, writeTimeoutMs }: RewriteParts,
   storage: ReplicaStorage,
   request: Uint8Array,
 ): Promise<Applied> {

@@ -1,8 +1,9 @@
 import { type Counter, type GroupNumber, groupName, nearestTtlFinder } from "@ringtide/common";
-import { type Expired, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
+import { type Expired, encodeCommand, later, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Applied } from "../base/request.ts";
+import type { UnreadRows } from "./awaited-readers.ts";
 
 export interface SeriesExpiryParts extends TaskPorts {
   readonly group: GroupNumber;
@@ -19,6 +20,8 @@ export interface SeriesExpiryParts extends TaskPorts {
   readonly createsSeries: boolean;
   /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
   readonly expired: () => Promise<readonly Expired[]>;
+  /** Finds the rows up to a time that a reader has not seen. */
+  readonly unreadRows: (maxTime: bigint) => Promise<UnreadRows>;
   /** Flushes the memtable, and resolves when the file is written. */
   readonly flush: () => Promise<unknown>;
   /** Proposes the removal of these devices. */
@@ -88,13 +91,15 @@ export class SeriesExpiry extends PeriodicTask {
     const found = new Set<number>();
     const removed = { devices: 0, series: 0, example: "" };
     const feeds = metaState.feeds.map(({ id }) => id);
+    const maxTime = cutoffs.map(({ from }) => from).reduce(later);
+    const unread = await this.#parts.unreadRows(maxTime);
     try {
       for await (const { devices, flushIndex } of storage.findEmptyDevices({ cutoffOf, feeds })) {
         // A new feed may need the rows, and a snapshot or split replaces the storage.
         if (!this.#isOn || storage !== this.#parts.storage() || metaState.feeds.some(({ id }) => !feeds.includes(id)))
           break;
         const due = devices.filter(({ id, path }) => this.#foundBefore.has(id) && metaState.expiresSeries(path));
-        const paths = due.map(({ path }) => path);
+        const paths = due.map(({ path }) => path).filter((path) => !unread.mustStay(path, maxTime));
         if (paths.length > 0) {
           const command = { kind: "expireDevices", devices: paths, flushIndex } as const;
           removed.series += (await remove(encodeCommand(undefined, command, storage.epoch), paths)).affected;
@@ -106,6 +111,7 @@ export class SeriesExpiry extends PeriodicTask {
       }
       this.#foundBefore = found;
     } finally {
+      unread.close();
       this.#removed.devices.add(removed.devices);
       this.#removed.series.add(removed.series);
       if (removed.series > 0) logger.info("expired series removed", { group: groupName(group), ...removed });

@@ -19,6 +19,8 @@ export interface GroupReplica {
   /** Serves a request to the group's leader. Any other replica rejects with NOT_LEADER or NO_LEADER. */
   propose(request: GroupRequest, timeoutMs: number): Promise<Applied>;
   status(): ReplicaStatus;
+  /** On the leader of a data group: resolves when its changes can be read. */
+  prepareChanges?(): Promise<void> | undefined;
   /** Makes this node the group's only voter; see `makeOnlyVoter`. */
   force(termBefore: number): Promise<void>;
   /**

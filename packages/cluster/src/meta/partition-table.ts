@@ -29,6 +29,7 @@ export class PartitionTable {
   /** The groups with a planned split, in the order in which they split. */
   readonly splitting: readonly DataGroupPlan[];
   readonly #byGroup: ReadonlyMap<GroupNumber, DataGroupPlan>;
+  #stored: readonly StoredGroup[] | undefined;
   #slotCounts: Map<GroupNumber, number> | undefined;
 
   constructor(groups: readonly DataGroupPlan[], slots: Uint32Array) {
@@ -70,6 +71,11 @@ export class PartitionTable {
   }
 
   store(): readonly StoredGroup[] {
+    this.#stored ??= this.#withSlots();
+    return this.#stored;
+  }
+
+  #withSlots(): readonly StoredGroup[] {
     const runs = new Map<GroupNumber, [number, number][]>(this.groups.map(({ group }) => [group, []]));
     this.slots.forEach((group, slot) => {
       const last = runs.get(group)?.at(-1);

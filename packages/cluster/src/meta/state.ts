@@ -57,7 +57,7 @@ function makeParts(formation: FormationRecord) {
     (database) => storageGroups.policies.find(database)?.policies.flatMap(({ paths }) => paths) ?? [],
     (path) => storageGroups.policies.aliasOf(path),
   );
-  const versions = new Versions();
+  const versions: Versions = new Versions(() => storageGroups.names.length > 0);
   const storageGroups = new StorageGroups(() => versions.cluster);
   const templates = new Templates(storageGroups);
   const exports = new Exports(feeds);
@@ -276,6 +276,10 @@ export class MetaState {
   /** The newest cluster version that all members support; see `supports`. */
   get clusterVersion(): ClusterVersion {
     return this.#parts.versions.cluster;
+  }
+
+  get hasUntrackedData(): boolean {
+    return this.#parts.versions.hasUntrackedData;
   }
 
   /** Sorted by code unit. */

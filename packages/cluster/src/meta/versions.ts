@@ -1,3 +1,4 @@
+import { supports } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import * as v from "valibot";
@@ -22,12 +23,24 @@ interface StoredVersions {
   readonly encoderVersion?: number;
   /** The cluster version. It is omitted while it is 1. */
   readonly clusterVersion?: number;
+  readonly hasUntrackedData?: true;
 }
 
 /** The newest versions that all members support. */
 export class Versions implements MetaPart<VersionCommand, StoredVersions> {
   #encoder: EncoderVersion = 1;
   #cluster: ClusterVersion = 1;
+  #hasUntrackedData = false;
+  readonly #hasData: () => boolean;
+
+  constructor(hasData: () => boolean) {
+    this.#hasData = hasData;
+  }
+
+  /** True if the cluster had data before the feature `changesSince`. Rows may then be gone without a border. */
+  get hasUntrackedData(): boolean {
+    return this.#hasUntrackedData;
+  }
 
   get encoder(): EncoderVersion {
     return this.#encoder;
@@ -41,15 +54,25 @@ export class Versions implements MetaPart<VersionCommand, StoredVersions> {
     // Versions never decrease, because a command of an earlier leader may be applied late.
     if (command.kind === "setEncoderVersion") {
       if (command.version > this.#encoder) this.#encoder = command.version;
-    } else if (command.version > this.#cluster) this.#cluster = command.version;
+    } else if (command.version > this.#cluster) {
+      const wasTracked = supports({ clusterVersion: this.#cluster }, "changesSince");
+      this.#cluster = command.version;
+      if (!wasTracked && supports({ clusterVersion: this.#cluster }, "changesSince"))
+        this.#hasUntrackedData = this.#hasData();
+    }
     return { ok: true, affected: 0 };
   }
 
   store(): StoredVersions {
-    return { encoderVersion: this.#encoder, ...(this.#cluster > 1 && { clusterVersion: this.#cluster }) };
+    return {
+      encoderVersion: this.#encoder,
+      ...(this.#cluster > 1 && { clusterVersion: this.#cluster }),
+      ...(this.#hasUntrackedData && { hasUntrackedData: true }),
+    };
   }
 
-  restore({ encoderVersion = 1, clusterVersion = 1 }: StoredVersions): void {
+  restore({ encoderVersion = 1, clusterVersion = 1, hasUntrackedData }: StoredVersions): void {
+    this.#hasUntrackedData = hasUntrackedData === true;
     this.#encoder = knownEncoderVersion(encoderVersion);
     this.#cluster = knownClusterVersion(clusterVersion);
   }

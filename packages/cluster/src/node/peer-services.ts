@@ -30,6 +30,7 @@ import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-por
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { CONSOLE_CALL } from "../coordinator/console-calls.ts";
+import { LEADER_READ_CALL } from "../coordinator/leader-reads.ts";
 import { QUERIES_CALL } from "../coordinator/node-queries.ts";
 import { USAGE_CALL } from "../coordinator/usage.ts";
 import type { Generations } from "../formation/generations.ts";
@@ -97,6 +98,7 @@ const MEMBER_CALLS: Record<GroupPort, Record<string, MemberHandler>> = {
     ...jsonHandler(LOSSES_CALL, (cluster, request) => cluster.losses.answer(request)),
     ...jsonHandler(QUERIES_CALL, async (cluster, request) => cluster.queries.answer(request)),
     ...jsonHandler(CONSOLE_CALL, (cluster, request) => cluster.consoleCalls.answer(request)),
+    ...jsonHandler(LEADER_READ_CALL, (cluster, request) => cluster.coordinator.leaderReads.answer(request)),
     ...jsonHandler(USAGE_CALL, (cluster, request) => cluster.coordinator.usage.answer(request)),
   },
 };

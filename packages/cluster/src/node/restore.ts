@@ -186,6 +186,7 @@ export class RestoredDirectory {
     const format = { slotStrategy, ...(blockRows !== undefined && { blockRows }) };
     const storage = await Engine.open({ ...ports, ...place, ...unused, ...format });
     try {
+      storage.changes.fork();
       const patterns = seriesOfNobody(storage, meta);
       if (patterns.length > 0)
         storage.apply(index + 1, encodeCommand(undefined, { kind: "deleteSeries", patterns }, storage.epoch));

@@ -6,6 +6,7 @@ import { type FormationRecord, memberOf, type NodeRecord } from "../base/members
 import type { ClusterLimits } from "../base/options.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { MIN_CLUSTER_VERSION } from "../base/version.ts";
+import { ClusterChanges } from "../coordinator/cluster-changes.ts";
 import { ConsoleCalls } from "../coordinator/console-calls.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
@@ -81,6 +82,7 @@ export class RunningCluster implements ClusterApi {
   readonly coordinator: Coordinator;
   readonly metaFreshness: MetaFreshness;
   readonly data: ClusterData;
+  readonly changes: ClusterChanges;
   readonly deletions: ClusterDeletions;
   readonly trash: Trash;
   readonly expiry: Expiry;
@@ -150,6 +152,7 @@ export class RunningCluster implements ClusterApi {
       reader: this.coordinator.reader,
       expiry: this.expiry,
     });
+    this.changes = new ClusterChanges({ clock, leaderReads: this.coordinator.leaderReads, data: this.data });
     const trash = this.#createTrash();
     this.trash = trash;
     this.deletions = this.#createDeletions();
@@ -270,6 +273,9 @@ export class RunningCluster implements ClusterApi {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
       },
+      changeReaders: () => this.changes.readers,
+      hasReaders: () => metaState.scheduledQueries.length > 0 || this.changes.readers.length > 0,
+      slotsOf: (group) => metaState.table.store().find((one) => one.group === group)?.slots ?? [],
       confirmMeta: () => coordinator.confirmMeta(),
       saveTrash: (header, write) => this.trash.save(header, write),
       makeRoom: (directory, wantedBytes) => this.trash.makeRoom(directory, wantedBytes),

@@ -1,39 +1,38 @@
-import { asRingtideError, assert, concatBytes, type ErrorCode, PathPattern } from "@ringtide/common";
+import { asRingtideError, concatBytes, type ErrorCode } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME, RowBuilder } from "@ringtide/tsfile";
 import type {
   ApplyOutcome,
   BatchInsert,
   Command,
-  DeactivateTemplateCommand,
   DeletionMark,
   ExpireDevicesCommand,
   ImportCommand,
-  ImportItem,
+  Removal,
   TimeRange,
 } from "../api.ts";
 import { type DeletedTimes, rangeFinder } from "../deleted-times.ts";
-import { keptRecords } from "../feeds/kept-deletions.ts";
+import { type KeptDeletion, keptRecords } from "../feeds/kept-deletions.ts";
 import { isAheadNumber } from "../feeds/origins.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import { type Match, matchByDevice } from "../schema/matched-series.ts";
-import type { Schema } from "../schema/schema.ts";
-import { seriesIdsOf } from "../sources/series-ids.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
-import { isInRuns } from "./id-runs.ts";
+import { EntryBorders, setBorders } from "./entry-borders.ts";
 import { missingOf } from "./import.ts";
 import { type CreationRules, insertBlocks, insertRows, planBatch } from "./inserts.ts";
+import { type Matched, matchChosen, matchDevices, matchItem, matchStorageGroup, matchTemplate } from "./matches.ts";
 import { mergeSeries } from "./merge-series.ts";
 import { widenSeries } from "./widening.ts";
 
 interface EntryRules extends CreationRules {
   /** See DecodedCommand. */
   readonly visible?: VisibleRows | undefined;
+  readonly removal?: Removal | undefined;
 }
 
 /** The log entry that contains a deletion. */
 interface Deleter extends Pick<EntryRules, "visible"> {
   readonly index: number;
+  readonly borders: EntryBorders;
   readonly mark?: DeletionMark | undefined;
 }
 
@@ -122,40 +121,54 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       return ensureSeries(state, command, rules.pathsNest);
     case "alterSeries":
       return alterSeries(state, command, visible !== undefined);
-    case "deactivateTemplate": {
-      const matched = matchTemplate(state.schema, command);
-      deleteSeries(state, { index, visible, mark: command.mark }, matched);
-      return matched.length;
-    }
-    case "deleteSeries":
-      return deleteSeries(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command));
-    case "deleteData":
-      if (command.times !== undefined)
-        return deleteTimes(
-          state,
-          { index, visible, mark: command.mark },
-          matchChosen(state.schema, command),
-          command.times,
-        );
-      return deleteData(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command), command);
     case "import":
       return importItems(state, index, command, rules);
-    case "expireData":
-      if (command.lackedBy.length > 0) state.feeds.lose(command.lackedBy, command);
-      return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);
-    case "expireDevices":
-      return expireDevices(state, index, command);
     case "widenSeries":
       return widenSeries(state, command);
     case "replaceFile":
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;
+    case "nameHistory":
+      state.history.name(command.name);
+      return 0;
+    case "setBorders":
+      return setBorders(state, command);
+    default:
+      return remove(state, index, command, rules);
+  }
+}
+
+type RemovingCommand = Extract<
+  Command,
+  { kind: "deactivateTemplate" | "deleteSeries" | "deleteData" | "dropStorageGroup" | "expireData" | "expireDevices" }
+>;
+
+function remove(state: ReplicaState, index: number, command: RemovingCommand, rules: EntryRules): number {
+  const { schema } = state;
+  const isExpiry = command.kind === "expireData" || command.kind === "expireDevices";
+  const borders = new EntryBorders(state, index, rules.removal, isExpiry);
+  const entry = { index, borders, visible: rules.visible, mark: isExpiry ? undefined : command.mark };
+  switch (command.kind) {
+    case "deactivateTemplate": {
+      const matched = matchTemplate(schema, command);
+      deleteSeries(state, entry, matched);
+      return matched.length;
+    }
+    case "deleteSeries":
+      return deleteSeries(state, entry, matchChosen(schema, command));
+    case "deleteData":
+      if (command.times !== undefined) return deleteTimes(state, entry, matchChosen(schema, command), command.times);
+      return deleteData(state, entry, matchChosen(schema, command), command);
     case "dropStorageGroup":
-      return deleteSeries(
-        state,
-        { index, visible, mark: command.mark },
-        matchAll(state.schema, [command.storageGroup]),
-      );
+      return deleteSeries(state, entry, matchStorageGroup(schema, command.storageGroup));
+    case "expireData": {
+      if (command.lackedBy.length > 0) state.feeds.lose(command.lackedBy, command);
+      const matched = matchDevices(schema, command.devices);
+      borders.raise(matched);
+      return deletePoints(state, index, matched, MIN_TIME, command.to);
+    }
+    case "expireDevices":
+      return expireDevices(state, entry, command);
   }
 }
 
@@ -165,11 +178,11 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   const missing = missingOf(command, state.origins);
   const last = missing.at(-1);
   if (last === undefined) return 0;
+  const entry = { index, visible, borders: new EntryBorders(state, index, rules.removal, false) };
   let affected = 0;
   for (const item of missing) {
     if (item.kind !== "deletion") continue;
     const matched = matchItem(state.schema, item);
-    const entry = { index, visible };
     affected += item.dropsSeries ? deleteSeries(state, entry, matched) : deleteData(state, entry, matched, item);
   }
   // An ahead feed sends no properties. Inherited ones would conflict with those that the main feed sends later.
@@ -187,35 +200,18 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   return affected;
 }
 
-/** Returns those series of an item that exist. */
-function matchItem(schema: Schema, { device: path, measurements }: ImportItem): Matched {
-  const device = schema.device(path);
-  const ids = measurements.flatMap((measurement) => device?.find(measurement)?.id ?? []);
-  return device === undefined || ids.length === 0 ? [] : [{ device, ids: new Set(ids) }];
-}
-
-function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplateCommand): Matched {
-  const paths = new Set(patterns.flatMap((text) => Array.from(schema.matchDevices(PathPattern.fromLog(text)))));
-  return Array.from(paths).flatMap((path): Matched => {
-    const device = schema.device(path);
-    if (device?.template === undefined || (template !== undefined && device.template !== template)) return [];
-    const series = schema.ofDevice(path).filter((one) => one.template !== undefined);
-    return [{ device, ids: seriesIdsOf(series.map(({ id }) => id)) }];
-  });
-}
-
 /** Drops series. A deletion over all time hides their data from reads, and compaction later removes it. */
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
   if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, true, state.schema.nextSeriesId);
-  keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
-  return removeSeries(state, entry.index, matched);
+  retain(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
+  return removeSeries(state, entry, matched);
 }
 
 /**
  * Only the leader can tell whether files have points of a device: that takes reads, and the files of replicas differ
  * while they compact. This checks what has happened since the leader looked.
  */
-function expireDevices(state: ReplicaState, index: number, { devices, flushIndex }: ExpireDevicesCommand): number {
+function expireDevices(state: ReplicaState, expiry: Deleter, { devices, flushIndex }: ExpireDevicesCommand): number {
   if (flushIndex !== undefined && flushIndex !== state.flushIndex) return 0;
   const matched = Array.from(new Set(devices)).flatMap((path): Matched => {
     const device = state.schema.device(path);
@@ -223,10 +219,11 @@ function expireDevices(state: ReplicaState, index: number, { devices, flushIndex
     const mayRemove = flushIndex === undefined ? state.isPlain(device) : state.mayExpire(device);
     return mayRemove ? [{ device, ids: device.seriesIds }] : [];
   });
-  return removeSeries(state, index, matched);
+  return removeSeries(state, expiry, matched);
 }
 
-function removeSeries(state: ReplicaState, index: number, matched: Matched): number {
+function removeSeries(state: ReplicaState, { index, borders }: Deleter, matched: Matched): number {
+  borders.remove(matched);
   const count = deletePoints(state, index, matched, MIN_TIME, MAX_TIME);
   for (const { device, ids } of matched) state.deleteSeries(device, ids);
   return count;
@@ -236,7 +233,12 @@ function removeSeries(state: ReplicaState, index: number, matched: Matched): num
 function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { from, to }: TimeRange): number {
   if (from > to) return 0;
   if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false, state.schema.nextSeriesId);
-  keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
+  const { trimmed = [], others = [] } = Object.groupBy(matched, (match) =>
+    entry.borders.trims(match, from) ? "trimmed" : "others",
+  );
+  entry.borders.raise(trimmed);
+  retain(state, entry, trimmed, { from, to, dropsSeries: false, isTrim: true });
+  retain(state, entry, others, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);
 }
 
@@ -255,14 +257,14 @@ function deleteTimes(state: ReplicaState, { mark, ...entry }: Deleter, matched: 
   return count;
 }
 
-/** Retains a deletion for the change feeds, resolved to the series that it matches now. */
-function keepForFeeds(
-  { feeds }: ReplicaState,
+/** Retains a deletion for the change feeds and for readers of changes, resolved to the series that it matches now. */
+function retain(
+  { feeds, history }: ReplicaState,
   { index, visible }: Deleter,
   matched: Matched,
-  what: TimeRange & { readonly dropsSeries: boolean },
+  what: Pick<KeptDeletion, "from" | "to" | "dropsSeries" | "isTrim">,
 ): void {
-  if (matched.length === 0 || !feeds.keepsDeletions) return;
+  if (matched.length === 0 || !(feeds.keepsDeletions || history.hasBegun)) return;
   feeds.keep(index, concatBytes(keptRecords(matched, what, visible)));
 }
 
@@ -273,32 +275,4 @@ function deletePoints(state: ReplicaState, index: number, matched: Matched, from
     count += ids.size;
   }
   return count;
-}
-
-/** Matching series ids, grouped by device: processing a million series one by one would take too long. */
-type Matched = readonly Match[];
-
-/** Matches the series of exactly these devices. Devices below them may have a different TTL. */
-function matchDevices(schema: Schema, devices: readonly string[]): Matched {
-  const named = new Set(devices);
-  return matchAll(schema, devices).filter(({ device }) => named.has(device.path));
-}
-
-function matchChosen(schema: Schema, command: Extract<Command, { kind: "deleteSeries" | "deleteData" }>): Matched {
-  const { patterns, filter, chosen } = command;
-  assert(filter === undefined, "the leader has evaluated the filter of a deletion");
-  const matched = matchAll(schema, patterns);
-  if (chosen === undefined) return matched;
-  return matched.flatMap((match): Matched => {
-    const ids = Array.from(match.ids).filter((id) => isInRuns(chosen, id));
-    if (ids.length === 0) return [];
-    return [ids.length === match.ids.size ? match : { device: match.device, ids: seriesIdsOf(ids) }];
-  });
-}
-
-function matchAll(schema: Schema, patterns: readonly string[]): Matched {
-  return matchByDevice(
-    schema,
-    patterns.map((text) => PathPattern.fromLog(text)),
-  );
 }

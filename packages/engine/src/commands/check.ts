@@ -252,6 +252,9 @@ function* checkWrite(
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that widens series");
     case "replaceFile":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");
+    case "nameHistory":
+    case "setBorders":
+      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the commands that begin a history");
     case "dropStorageGroup":
       splitPath(command.storageGroup);
       found.deletes.push(new PathPattern(command.storageGroup));

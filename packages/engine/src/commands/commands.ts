@@ -16,6 +16,7 @@ import type {
   DeviceBlock,
   InsertPlainCommand,
   NumberRules,
+  Removal,
   SeriesDefinition,
   Write,
   WrittenRow,
@@ -31,9 +32,9 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
 /*
  * Payload of a log entry:
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
- *   an epoch, 16 = new devices are aligned, 32 = has visible rows, 128 = types are inferred),
+ *   an epoch, 16 = new devices are aligned, 32 = has visible rows, 64 = has a removal, 128 = types are inferred),
  *   [u53 session, u53 sequence, u53 acknowledged] if it
- *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] if it has them.
+ *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] and [removal] if it has them.
  * Each insert of a shared entry carries its own request: u8 flags, the three u53, and its rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
@@ -46,6 +47,8 @@ const HAS_EPOCH = 8;
 const IS_ALIGNED = 16;
 /** Only leaders set it, from cluster version 4 on. */
 const HAS_VISIBLE_ROWS = 32;
+/** Only leaders set it, from cluster version 7 on. */
+const HAS_REMOVAL = 64;
 /** Only for an insert of a shared entry; see `BatchInsert.isConverted`. */
 const IS_CONVERTED = 64;
 const IS_INFERRED = 128;
@@ -72,6 +75,8 @@ const KIND_CODES = {
   insertBatch: 24,
   insertBatches: 25,
   widenSeries: 29,
+  nameHistory: 60,
+  setBorders: 61,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
@@ -263,6 +268,13 @@ function writeBody(writer: ByteWriter, command: Command): void {
     case "dropStorageGroup":
       writer.text(command.storageGroup);
       break;
+    case "nameHistory":
+      writer.u53(command.name);
+      break;
+    case "setBorders":
+      writer.u32(command.borders.length);
+      for (const { deviceId, time } of command.borders) writer.u32(deviceId).i64(time);
+      break;
   }
 }
 
@@ -384,22 +396,44 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
   return whole;
 }
 
+/** Returns a copy of the payload with the removal appended. Visible rows must have been appended before. */
+export function withRemoval(payload: Uint8Array, { trimmed, version, isGuessed }: Removal): Uint8Array {
+  const writer = new ByteWriter(HEAD_BYTES);
+  writer
+    .u53(version)
+    .u8(isGuessed ? 1 : 0)
+    .u32(trimmed.length);
+  for (const { ids, through, border } of trimmed) writeIdRuns(writer.i64(through).i64(border), ids);
+  const whole = concatBytes([payload, writer.view()]);
+  whole[1] = (payload[1] ?? 0) | HAS_REMOVAL;
+  return whole;
+}
+
+function readRemoval(reader: ByteReader): Removal {
+  const version = reader.u53();
+  const isGuessed = reader.u8() === 1;
+  const trimmed = readList(reader, 20, (one) => ({ through: one.i64(), border: one.i64(), ids: readIdRuns(one) }));
+  return { trimmed, version, isGuessed };
+}
+
 /**
  * Decodes the output of `encodeCommand`. The blocks are views of `payload`. Throws FRAME_MALFORMED if the bytes are not
  * a command, and FORMAT_UNKNOWN if a later version wrote them.
  */
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
-  const { request, pathsNest, epoch, insertFlags } = readHead(reader, HAS_VISIBLE_ROWS);
+  const { request, pathsNest, epoch, insertFlags } = readHead(reader, HAS_VISIBLE_ROWS | HAS_REMOVAL);
   const kind = reader.u8();
   const command: Command =
     kind === KIND_CODES.insertBatches
       ? { kind: "insertBatches", inserts: readBatchInserts(reader, (batches) => batches.readLogged()) }
       : readBody(reader, kind);
   const visible = ((payload[1] ?? 0) & HAS_VISIBLE_ROWS) === 0 ? undefined : readVisibleRows(reader);
+  const removal = ((payload[1] ?? 0) & HAS_REMOVAL) === 0 ? undefined : readRemoval(reader);
   reader.end();
   const decoded = { request, pathsNest, epoch, command: withInsertFlags(command, insertFlags, reader) };
-  return visible === undefined ? decoded : { ...decoded, visible };
+  if (visible === undefined && removal === undefined) return decoded;
+  return { ...decoded, ...(visible && { visible }), ...(removal && { removal }) };
 }
 
 /**
@@ -527,6 +561,17 @@ function readBody(reader: ByteReader, kind: number, numbered?: readonly KnownPat
       return readReplacement(reader);
     case KIND_CODES.dropStorageGroup:
       return { kind: "dropStorageGroup", storageGroup: reader.text() };
+    default:
+      return readBorderCommand(reader, kind);
+  }
+}
+
+function readBorderCommand(reader: ByteReader, kind: number): Command & Write {
+  switch (kind) {
+    case KIND_CODES.nameHistory:
+      return { kind: "nameHistory", name: reader.u53() };
+    case KIND_CODES.setBorders:
+      return { kind: "setBorders", borders: readList(reader, 12, (one) => ({ deviceId: one.u32(), time: one.i64() })) };
     default:
       return reader.fail(`unknown command kind ${kind}`);
   }

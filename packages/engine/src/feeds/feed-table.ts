@@ -10,6 +10,8 @@ import {
 
 /** Limits the size of the deletions that a group retains for its feeds. Beyond it, the oldest are dropped. */
 const MAX_KEPT_BYTES = 64 * 1024 * 1024;
+/** A group that has positions retains this much of its newest deletions, even if no feed needs them. */
+const RECENT_BYTES = 16 * 1024 * 1024;
 /** Dropping continues down to this share of the limit, so that not every new deletion has to scan the list. */
 const LEFT_SHARE = 15 / 16;
 
@@ -25,6 +27,14 @@ interface NewKept {
   readonly encoded: Uint8Array;
 }
 
+/** The readers of the changes since a position, as far as they concern retained deletions. */
+interface PositionReaders {
+  readonly hasBegun: boolean;
+  lose(what: "lostDeletion", index: number): void;
+}
+
+const NO_READERS: PositionReaders = { hasBegun: false, lose: () => {} };
+
 /** The feed changes since the last FLUSH, to be written to the store. */
 export interface FeedChanges {
   /** The changed feeds by id. The value is undefined for a removed feed. */
@@ -39,6 +49,7 @@ export interface FeedChanges {
  */
 export class FeedTable {
   readonly #maxKeptBytes: number;
+  readonly #readers: PositionReaders;
   readonly #feeds = new Map<number, Feed>();
   /** Oldest first. */
   #kept: KeptSize[] = [];
@@ -47,7 +58,8 @@ export class FeedTable {
   #newKept = new Map<number, Uint8Array[]>();
   #forgotten: KeptSize[] = [];
 
-  constructor(feeds: readonly Feed[], kept: readonly KeptSize[], maxKeptBytes = MAX_KEPT_BYTES) {
+  constructor(feeds: readonly Feed[], kept: readonly KeptSize[], maxKeptBytes = MAX_KEPT_BYTES, readers = NO_READERS) {
+    this.#readers = readers;
     this.#maxKeptBytes = maxKeptBytes;
     for (const feed of feeds) this.#feeds.set(feed.id, feed);
     this.#kept = kept.slice();
@@ -83,8 +95,13 @@ export class FeedTable {
     }
     const end: KnownPosition = { index, name: feedPosition, nextSeriesId, flushedMs };
     if (feedPosition !== 0) for (const feed of this.list) if (feed.end === undefined) this.#put({ ...feed, end });
+    this.#forgetUnneeded();
+  }
+
+  #forgetUnneeded(): void {
     const needed = this.#neededAfter();
-    this.#forgetWhile(({ index: at }) => at <= needed);
+    const leftBytes = this.#readers.hasBegun ? RECENT_BYTES * LEFT_SHARE : 0;
+    this.#forgetWhile(({ index: at }) => at <= needed && this.#keptBytes > leftBytes);
   }
 
   #put(feed: Feed): void {
@@ -97,7 +114,19 @@ export class FeedTable {
     return this.#kept.at(-1)?.index ?? 0;
   }
 
-  /** True when a deletion that is applied now must be retained. */
+  /** The log indexes of the retained deletions in (after, upTo], ascending. */
+  keptBetween(after: number, upTo: number): readonly number[] {
+    const first = this.#kept.findLastIndex(({ index }) => index <= after) + 1;
+    return this.#kept.slice(first).flatMap(({ index }) => (index <= upTo ? index : []));
+  }
+
+  /** The retained deletions of an entry since the last FLUSH. */
+  unflushed(index: number): Uint8Array | undefined {
+    const parts = this.#newKept.get(index);
+    return parts && concatBytes(parts);
+  }
+
+  /** True when a feed needs a deletion that is applied now. */
   get keepsDeletions(): boolean {
     return this.#neededAfter() < Number.POSITIVE_INFINITY;
   }
@@ -118,6 +147,7 @@ export class FeedTable {
       this.#kept.push({ index, bytes: (this.#kept.pop()?.bytes ?? 0) + encoded.length });
     }
     this.#keptBytes += encoded.length;
+    if (this.#keptBytes > RECENT_BYTES) this.#forgetUnneeded();
     if (this.#keptBytes <= this.#maxKeptBytes) return;
     this.#forgetWhile(({ index: at }) => {
       if (this.#keptBytes <= this.#maxKeptBytes * LEFT_SHARE) return false;
@@ -144,6 +174,7 @@ export class FeedTable {
       if (!isOver(one)) break;
       count++;
       this.#keptBytes -= one.bytes;
+      this.#readers.lose("lostDeletion", one.index);
       if (!this.#newKept.delete(one.index)) this.#forgotten.push(one);
     }
     if (count > 0) this.#kept = this.#kept.slice(count);

@@ -8,13 +8,15 @@ interface HitDevice {
 }
 
 /**
- * A deletion retained for the change feeds. It lists the matched series by path, because they may be gone by the time
+ * A deletion retained for the change feeds, and for readers of the changes since a position. It lists the matched series by path, because they may be gone by the time
  * it is sent, and a pattern would match different series at the consumer.
  */
 export interface KeptDeletion {
   readonly index: number;
   /** True when the series themselves were deleted. */
   readonly dropsSeries: boolean;
+  /** Set if it has left its series no earlier point; see `Removal`. */
+  readonly isTrim?: true;
   readonly from: bigint;
   readonly to: bigint;
   readonly devices: readonly HitDevice[];
@@ -29,6 +31,8 @@ export interface KeptDeletion {
 const ROLES = ["unlimited", "limited", "visible"] as const;
 /** Replaces the measurement count if the measurements equal the previous device's, which is common in a fleet. */
 const SAME = 0xffffffff;
+const DROPS_SERIES = 1;
+const IS_TRIM = 2;
 
 interface Device {
   readonly path: string;
@@ -38,7 +42,7 @@ interface Device {
 }
 
 type Matched = readonly { readonly device: Device; readonly ids: Pick<ReadonlySet<number>, "has"> }[];
-type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;
+type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries" | "isTrim">;
 
 /** Returns the encoded records for a deletion that matches these series now. */
 export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRows | undefined): readonly Uint8Array[] {
@@ -97,11 +101,12 @@ function visibleParts(matched: Matched, what: Ordered, { bySeries, byDevice }: V
 }
 
 /** The log index is in the key of the record. */
-export function encodeKeptDeletion({ dropsSeries, from, to, devices, role }: Omit<KeptDeletion, "index">): Uint8Array {
+export function encodeKeptDeletion(deletion: Omit<KeptDeletion, "index">): Uint8Array {
+  const { dropsSeries, isTrim, from, to, devices, role } = deletion;
   const writer = new ByteWriter(64 + devices.length * 64);
   writer
     .u8(ROLES.indexOf(role) + 1)
-    .u8(dropsSeries ? 1 : 0)
+    .u8((dropsSeries ? DROPS_SERIES : 0) | (isTrim ? IS_TRIM : 0))
     .i64(from)
     .i64(to)
     .u32(devices.length);
@@ -145,7 +150,8 @@ export function decodeVisibleDeletions(index: number, bytes: Uint8Array): readon
 function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
   const version = reader.u8();
   const role = ROLES[version - 1] ?? reader.fail(`unknown version ${version}`);
-  const dropsSeries = reader.u8() === 1;
+  const flags = reader.u8();
+  const dropsSeries = (flags & DROPS_SERIES) !== 0;
   const [from, to] = [reader.i64(), reader.i64()];
   let measurements: readonly string[] = [];
   const devices = Array.from({ length: reader.count(8) }, (): HitDevice => {
@@ -157,7 +163,7 @@ function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
     }
     return { path, measurements };
   });
-  return { index, dropsSeries, from, to, devices, role };
+  return { index, dropsSeries, from, to, devices, role, ...((flags & IS_TRIM) !== 0 && { isTrim: true }) };
 }
 
 function areEqual(a: readonly string[], b: readonly string[]): boolean {

@@ -11,6 +11,7 @@ import {
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
 import { BufferedRows } from "./buffered-rows.ts";
+import type { Marks } from "./marks.ts";
 import { type BuffersCopy, RowBuffers } from "./row-buffer.ts";
 import { PAGE_BYTES, type RowIds } from "./row-pages.ts";
 
@@ -69,6 +70,7 @@ export class Memtable {
   /** By buffer number. */
   readonly #blocks = new Map<number, BlockSource[]>();
   readonly #encoderVersion: EncoderVersion;
+  readonly #marks: Marks | undefined;
   #blockBytes = 0;
   /** The weight of the rows with long texts, which is about twice their size. */
   #longRowsWeight = 0;
@@ -76,7 +78,8 @@ export class Memtable {
   #maxTime: bigint | undefined;
 
   /** With `copy`, the memtable can only be written to a file. */
-  constructor(encoderVersion: EncoderVersion, copy?: MemtableCopy) {
+  constructor(encoderVersion: EncoderVersion, copy?: MemtableCopy, marks?: Marks) {
+    this.#marks = marks;
     this.#encoderVersion = encoderVersion;
     this.#buffers = new RowBuffers(copy?.buffers);
     for (const { buffer, index, seriesIds, bytes } of copy?.blocks ?? [])
@@ -143,6 +146,7 @@ export class Memtable {
     for (let column = 0; column < view.columnCount; column++) this.#buffers.countPoints(buffer, view.count(column));
     this.#sealRows(buffer);
     this.#push(buffer, blockSource(index, seriesIds, view, bytes));
+    this.#marks?.addBlock(device.id, index, view);
   }
 
   /** Copies the rows of a batch as they are, narrow or not. */
@@ -159,6 +163,7 @@ export class Memtable {
       if (buffers.isFull(buffer)) this.#sealRows(buffer);
     }
     if (batch.rows > 0) this.#noteTimes(batch.timeRange.from, batch.timeRange.to);
+    this.#marks?.addRows(index, batch, devices);
   }
 
   /** Encodes a device's buffered rows, so that later rows may have other types. */

@@ -8,9 +8,13 @@ import { type PropertyHistory, pruned, recordChange } from "../property-history.
 import { type Creations, shownFormat } from "../schema/creations.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
+import type { HistoryChanges } from "../store/change-records.ts";
 import type { Compaction, DeviceChange, StoredDevice } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
+import { Borders } from "./borders.ts";
+import { History } from "./history.ts";
 import { MarkedDeletions } from "./marked-deletions.ts";
+import type { Marks } from "./marks.ts";
 import { Memtable } from "./memtable.ts";
 
 export interface RequestTableLimits {
@@ -219,6 +223,7 @@ export interface Captured {
   readonly requests: EncodedRequests;
   readonly feeds: FeedChanges;
   readonly origins: readonly ChangedOrigin[];
+  readonly history: HistoryChanges;
 }
 
 /** A device as it was at a FLUSH. Its series are made only when they are encoded, because a whole fleet may be new. */
@@ -251,6 +256,9 @@ export class ReplicaState {
   readonly deletions = new Deletions();
   readonly feeds: FeedTable;
   readonly origins: Origins;
+  readonly history: History;
+  readonly borders = new Borders();
+  readonly marks: Marks;
   #memtable: Memtable;
   #flushIndex: number;
   /** The devices whose schema changed since the last FLUSH. */
@@ -260,25 +268,31 @@ export class ReplicaState {
   #compactions: Compaction[] = [];
   #replacements: FileReplacement[] = [];
 
-  private constructor(strategy: SlotStrategy, stored: StoredState) {
-    this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
+  private constructor(strategy: SlotStrategy, stored: StoredState, marks: Marks) {
+    this.marks = marks;
+    this.#memtable = new Memtable(stored.checkpoint.encoderVersion, undefined, marks);
     this.#flushIndex = stored.checkpoint.index;
     this.schema = new Schema(strategy);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
     this.origins = new Origins(stored.origins);
-    this.feeds = new FeedTable(stored.feeds, stored.keptDeletions);
+    this.history = new History(stored.history);
+    this.feeds = new FeedTable(stored.feeds, stored.keptDeletions, undefined, this.history);
     this.requests = stored.requests === undefined ? new RequestTable() : RequestTable.decode(stored.requests);
   }
 
   /** Yields to the event loop, because a running node opens a replica after a snapshot or a split. */
-  static async restore(strategy: SlotStrategy, stored: StoredState, pacer: Pacer): Promise<ReplicaState> {
-    const state = new ReplicaState(strategy, stored);
+  static async restore(strategy: SlotStrategy, stored: StoredState, marks: Marks, pacer: Pacer): Promise<ReplicaState> {
+    const state = new ReplicaState(strategy, stored, marks);
     for await (const { id, path, series, isAligned, alteredAt, history } of stored.devices) {
       state.schema.restore(id, path, series, isAligned, alteredAt, history);
       if (pacer.isDue) await pacer.pace();
     }
     for (const deletion of stored.deletions) {
       state.deletions.add(deletion);
+      if (pacer.isDue) await pacer.pace();
+    }
+    for await (const border of stored.borders) {
+      state.borders.restore(border);
       if (pacer.isDue) await pacer.pace();
     }
     return state;
@@ -394,6 +408,7 @@ export class ReplicaState {
 
   replaceFile(replacement: FileReplacement): void {
     this.#replacements.push(replacement);
+    this.history.lose("lostFile", replacement.index);
   }
 
   /** Applies the FLUSH at `index`: returns all changes since the last one and starts a new memtable. */
@@ -411,8 +426,9 @@ export class ReplicaState {
       requests: this.requests.encodeWithTexts(),
       feeds: this.feeds.capture(),
       origins: this.origins.capture(),
+      history: { history: this.history.capture(), borders: this.borders.capture() },
     };
-    this.#memtable = new Memtable(encoderVersion);
+    this.#memtable = new Memtable(encoderVersion, undefined, this.marks);
     this.#flushIndex = index;
     this.#changedDevices = [];
     this.#addedDeletions = [];

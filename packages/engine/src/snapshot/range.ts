@@ -58,7 +58,8 @@ function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: nu
       case KeyTag.file:
         return isWithin(decodeFile(number(0), value).order);
       case KeyTag.keptDeletion:
-        return isWithin(number(0));
+        // A first range has the rows as of its end. Earlier deletions are retained for other readers.
+        return done !== undefined && isWithin(number(0));
       default:
         return false;
     }

@@ -14,6 +14,16 @@ import type { FeedChanges, KeptSize } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, decodeOriginNote, encodeOriginNote, type KnownOrigin } from "../feeds/origins.ts";
 import type { Deletion } from "../sources/source.ts";
 import {
+  type BorderRecord,
+  decodeBorder,
+  decodeHistory,
+  encodeBorder,
+  encodeHistory,
+  type HistoryChanges,
+  type HistoryRecord,
+  NO_HISTORY,
+} from "./change-records.ts";
+import {
   type Checkpoint,
   type Compaction,
   type DeviceChange,
@@ -48,6 +58,8 @@ export const KeyTag = {
   feed: 9,
   keptDeletion: 10,
   origin: 11,
+  history: 12,
+  border: 13,
 } as const;
 export type KeyTag = (typeof KeyTag)[keyof typeof KeyTag];
 
@@ -152,6 +164,9 @@ export interface StoredState {
   /** The sizes of the deletions retained for feeds, by ascending index. */
   readonly keptDeletions: readonly KeptSize[];
   readonly origins: readonly KnownOrigin[];
+  readonly history: HistoryRecord;
+  /** Read as they are iterated, like `devices`. */
+  readonly borders: AsyncIterable<BorderRecord>;
 }
 
 /** A key without the group's prefix, and its value. */
@@ -171,6 +186,7 @@ export interface CheckpointChanges {
   readonly requests: Uint8Array;
   readonly feeds: FeedChanges;
   readonly origins: readonly ChangedOrigin[];
+  readonly history?: HistoryChanges;
 }
 
 /** What changes in the store when a compaction has finished. */
@@ -226,6 +242,8 @@ export class Store {
           group: this.#keys.number(key, 1),
           note: decodeOriginNote(value),
         })),
+        history: (await this.#loadAll(KeyTag.history, (_key, value) => decodeHistory(value)))[0] ?? NO_HISTORY,
+        borders: this.#loadBorders(),
       };
     } catch (error) {
       throw asDamage(error);
@@ -293,6 +311,24 @@ export class Store {
     }
   }
 
+  async *#loadBorders(): AsyncGenerator<BorderRecord> {
+    try {
+      for await (const [key, value] of this.#kv.entries(this.#keys.range(KeyTag.border)))
+        yield decodeBorder(this.#keys.number(key, 0), value);
+    } catch (error) {
+      throw asDamage(error);
+    }
+  }
+
+  /** Returns the retained deletions of a log entry, or undefined if the checkpoint has none. */
+  async keptDeletions(index: number): Promise<Uint8Array | undefined> {
+    const from = this.#keys.key(KeyTag.keptDeletion, index);
+    const to = this.#keys.key(KeyTag.keptDeletion, index + 1);
+    const parts: Uint8Array[] = [];
+    for await (const [, value] of this.#kv.entries({ from, to })) parts.push(value);
+    return parts.length === 0 ? undefined : concatBytes(parts);
+  }
+
   async #loadRequests(): Promise<Uint8Array | undefined> {
     const parts = await this.#loadAll(KeyTag.requests, (_key, value) => value);
     this.#requestParts = parts.length;
@@ -339,6 +375,7 @@ export class Store {
       const key = keys.key(KeyTag.origin, feed, group);
       batch.push(note === undefined ? { op: "delete", key } : { op: "put", key, value: encodeOriginNote(note) });
     }
+    if (changes.history !== undefined) await this.#addHistory(batch, changes.history);
     await this.#addFeeds(batch, changes.feeds);
     await this.#kv.write(batch, { sync: true });
     // Update only after the write: a failed write is retried, and must then replace the parts that existed before.
@@ -362,6 +399,16 @@ export class Store {
     for (const [i, { index, encoded, before }] of changed.entries()) {
       this.#putParts(batch, KeyTag.keptDeletion, [index], encoded, before);
       if (i % ENTRIES_A_TURN === ENTRIES_A_TURN - 1) await yieldTurn(this.#clock);
+    }
+  }
+
+  async #addHistory(batch: KvChange[], { history, borders }: HistoryChanges): Promise<void> {
+    if (history !== undefined)
+      batch.push({ op: "put", key: this.#keys.key(KeyTag.history), value: encodeHistory(history) });
+    for (const [i, [numbers, record]] of borders.entries()) {
+      const key = this.#keys.key(KeyTag.border, ...numbers);
+      batch.push(record === undefined ? { op: "delete", key } : { op: "put", key, value: encodeBorder(record) });
+      if (i % DEVICES_A_TURN === DEVICES_A_TURN - 1) await yieldTurn(this.#clock);
     }
   }
 

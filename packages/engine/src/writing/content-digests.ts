@@ -38,6 +38,8 @@ const RECORDS: readonly number[] = [
   KeyTag.feed,
   KeyTag.keptDeletion,
   KeyTag.origin,
+  KeyTag.history,
+  KeyTag.border,
 ];
 
 /**

@@ -336,6 +336,7 @@ export class Flusher {
       requests: captured.requests.bytes,
       feeds: captured.feeds,
       origins: captured.origins,
+      history: captured.history,
     });
     return needless;
   }

@@ -6,6 +6,7 @@ import { encodeOriginNote } from "../feeds/origins.ts";
 import type { Captured, EncodedRequests } from "../memory/state.ts";
 import { positionsInOrder } from "../scanning/device-queue.ts";
 import type { Deletion } from "../sources/source.ts";
+import { encodeBorder, encodeHistory, type HistoryChanges } from "../store/change-records.ts";
 import {
   type DeviceChange,
   encodeCompaction,
@@ -85,9 +86,22 @@ export async function nextStateDigest(previous: string, change: Change, pacer: P
       .u53(feed)
       .u53(group)
       .bytes(note === undefined ? GONE : encodeOriginNote(note));
+  await digestHistory(parts, captured.history);
   parts.end();
   digestRequests(digest, captured.requests);
   return digest.hex();
+}
+
+/** Adds nothing without changes, so that earlier releases compute the same digest. */
+async function digestHistory(parts: DigestParts, { history, borders }: HistoryChanges): Promise<void> {
+  if (history !== undefined) parts.next.bytes(encodeHistory(history));
+  for (const [[id, isDatabase], record] of borders) {
+    parts.next
+      .u53(id)
+      .u8(isDatabase)
+      .bytes(record === undefined ? GONE : encodeBorder(record));
+    await parts.passed();
+  }
 }
 
 /** Sorts the deletions of each log entry by device. They must be in log order. */

@@ -3,6 +3,7 @@ import { ALERT_MUTATIONS } from "./catalogue/alerts.ts";
 import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { BATCH_MUTATIONS } from "./catalogue/batches.ts";
+import { CHANGE_MUTATIONS } from "./catalogue/changes.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
 import { DISK_MUTATIONS } from "./catalogue/disks.ts";
@@ -82,6 +83,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...LIVE_MUTATIONS,
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
+  ...CHANGE_MUTATIONS,
   ...SPEED_MUTATIONS,
   ...SELECTION_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,

@@ -20,8 +20,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "series-expiry-travels",
     file: `${ENGINE}/commands/apply.ts`,
-    pattern: "  return removeSeries(state, index, matched);\n",
-    replacement: "  return deleteSeries(state, { index, visible: undefined }, matched);\n",
+    pattern: "  return removeSeries(state, expiry, matched);\n",
+    replacement: "  return deleteSeries(state, expiry, matched);\n",
     what: "sync clients get the removal of an expired device as a deletion",
   },
   {

@@ -27,10 +27,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "expiry-travels",
     file: APPLY,
-    pattern:
-      "      return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);\n",
-    replacement:
-      "      return deleteData(state, { index }, matchDevices(state.schema, command.devices), { from: 0n, to: command.to });\n",
+    pattern: "      return deletePoints(state, index, matched, MIN_TIME, command.to);",
+    replacement: "      return deleteData(state, entry, matched, { from: MIN_TIME, to: command.to });",
     what: "TTL expiry in the source cluster is synced to the target as a deletion",
   },
   {

@@ -1,0 +1,117 @@
+/* Reads a replica's borders, and finds the changes since a position that it can no longer report. */
+
+import type { Pacer } from "@ringtide/common";
+import { MIN_TIME } from "@ringtide/tsfile";
+import type { Border, Gap, LogPosition } from "../api.ts";
+import type { ReplicaState } from "../memory/state.ts";
+import { ALL_TIMES, earlier, later } from "../reads.ts";
+import type { BorderRecord, Edge } from "../store/change-records.ts";
+import type { SeriesPatterns } from "./series-patterns.ts";
+
+const ITEMS_PER_STEP = 256;
+/** Longer lists of gaps are reported for the whole group. */
+const MAX_GAP_CHARACTERS = 256 * 1024;
+const GAP_CHARACTERS = 80;
+
+export async function findBorders(
+  state: ReplicaState,
+  patterns: SeriesPatterns,
+  after: bigint,
+  pacer: Pacer,
+): Promise<readonly Border[]> {
+  const borders: Border[] = [];
+  const visit = ({ path, subject }: BorderRecord, edges: readonly Edge[]): void => {
+    const time = edges.map((edge) => edge.time).reduce(later);
+    borders.push(subject === "database" ? { path, time, isDatabase: true } : { path, time });
+  };
+  await forEachBorder(state, patterns, ({ time }) => time > after, visit, pacer);
+  return borders.sort((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)));
+}
+
+export async function findGaps(
+  state: ReplicaState,
+  since: LogPosition,
+  patterns: SeriesPatterns,
+  pacer: Pacer,
+): Promise<readonly Gap[]> {
+  // A reader that has seen nothing has missed nothing.
+  if (since.index === 0) return [];
+  const after = state.history.indexOf(since);
+  const gaps = state.borders.newestVersion > after ? limited(await removedRows(state, after, patterns, pacer)) : [];
+  const { name, lostDeletion, lostFile } = state.history.record;
+  if (since.history !== name) gaps.push({ device: undefined, ...ALL_TIMES, cause: "fork" });
+  if (lostDeletion > after) gaps.push({ device: undefined, ...ALL_TIMES, cause: "deletions" });
+  if (lostFile > after) gaps.push({ device: undefined, ...ALL_TIMES, cause: "damage" });
+  return gaps;
+}
+
+function limited(gaps: Gap[]): Gap[] {
+  const characters = gaps.reduce((sum, { device = "" }) => sum + device.length + GAP_CHARACTERS, 0);
+  if (characters <= MAX_GAP_CHARACTERS) return gaps;
+  return Array.from(
+    Map.groupBy(gaps, ({ cause }) => cause),
+    ([cause, some]) => ({
+      device: undefined,
+      from: some.map(({ from }) => from).reduce(earlier),
+      to: some.map(({ to }) => to).reduce(later),
+      cause,
+    }),
+  );
+}
+
+/** A border's version is that of a whole file or buffer. The marks can tell whether it has really had such rows. */
+async function removedRows(state: ReplicaState, after: number, patterns: SeriesPatterns, pacer: Pacer): Promise<Gap[]> {
+  const found: (readonly [BorderRecord, Edge])[] = [];
+  const visit = (record: BorderRecord, edges: readonly Edge[]): void => {
+    for (const edge of edges) found.push([record, edge]);
+  };
+  await forEachBorder(state, patterns, ({ version }) => version > after, visit, pacer);
+  const firstTimes = found.length === 0 ? undefined : await firstTimesAfter(state, after, pacer);
+  return found.flatMap(([{ id, subject, path, earlierVersion }, { time, expiredVersion }]): Gap[] => {
+    const isKnown = firstTimes !== undefined && subject !== "database" && earlierVersion <= after;
+    const from = isKnown ? firstTimes.get(id) : MIN_TIME;
+    if (from === undefined || from >= time) return [];
+    const cause = expiredVersion > after ? "expired" : "trimmed";
+    return [{ device: subject === "database" ? undefined : path, from, to: time - 1n, cause }];
+  });
+}
+
+/** Returns the oldest time that each device has received after the index, unless the marks do not reach back so far. */
+async function firstTimesAfter(
+  state: ReplicaState,
+  after: number,
+  pacer: Pacer,
+): Promise<ReadonlyMap<number, bigint> | undefined> {
+  const marks = state.marks.between(after, Number.POSITIVE_INFINITY);
+  if (marks === undefined) return undefined;
+  const times = new Map<number, bigint>();
+  for (let mark = 0; mark < marks.count; mark++) {
+    if (mark % ITEMS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    if (marks.indexAt(mark) <= after) continue;
+    const from = marks.fromAt(mark);
+    const known = times.get(marks.deviceIdAt(mark));
+    if (known === undefined || from < known) times.set(marks.deviceIdAt(mark), from);
+  }
+  return times;
+}
+
+/** Visits the records that have wanted edges of matching series. Databases come last, as devices may move to them. */
+async function forEachBorder(
+  { borders }: ReplicaState,
+  patterns: SeriesPatterns,
+  isWanted: (edge: Edge) => boolean,
+  visit: (record: BorderRecord, edges: readonly Edge[]) => void,
+  pacer: Pacer,
+): Promise<void> {
+  let count = 0;
+  for (const record of borders.devices()) {
+    if (++count % ITEMS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    if (!record.edges.some(isWanted) || !patterns.mayMatch(record.path)) continue;
+    const isMatching = ({ measurements }: Edge): boolean =>
+      measurements === undefined || patterns.among(record.path, measurements).length > 0;
+    const edges = record.edges.filter((edge) => isWanted(edge) && isMatching(edge));
+    if (edges.length > 0) visit(record, edges);
+  }
+  for (const record of borders.databases())
+    if (record.edges.some(isWanted) && patterns.mayMatchBelow(record.path)) visit(record, record.edges);
+}

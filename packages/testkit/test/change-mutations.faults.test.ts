@@ -1,0 +1,18 @@
+import { it } from "vitest";
+import { expectTestToCatch } from "./support/injected-bug.ts";
+
+const MODEL = "packages/engine/test/changes.model.test.ts";
+const NODES = "packages/cluster/test/nodes/changes.long.test.ts";
+
+it.each([
+  ["marks-without-the-files", MODEL, "a ring of one mark"],
+  ["buffer-has-its-oldest-version", MODEL, "no marks"],
+  ["compacted-file-has-its-oldest-version", MODEL, "no marks"],
+  ["border-has-no-version", MODEL, "a large ring"],
+  ["dropped-deletions-leave-no-gap", "packages/engine/test/changes.test.ts", "no longer retained"],
+  ["part-inherits-a-later-position", NODES, "a large ring"],
+  ["forced-quorum-is-no-fork", NODES, "a large ring"],
+  ["expiry-ignores-unread-rows", "packages/cluster/test/nodes/changes.sim.test.ts", "a reader has not seen"],
+])("the tests of changes find the injected bug %s", async (name, file, test) => {
+  await expectTestToCatch(name, file, test);
+});
