@@ -1,6 +1,7 @@
 import {
   assert,
   Exclusive,
+  failedAssertion,
   type GroupNumber,
   makeDirectory,
   Pacer,
@@ -354,7 +355,8 @@ export class Engine implements ReplicaStorage {
   }
 
   #advance(index: number): void {
-    assert(index > this.#appliedIndex, `entry ${index} comes after the last one, ${this.#appliedIndex}`);
+    if (index <= this.#appliedIndex)
+      throw failedAssertion(`entry ${index} comes after the last one, ${this.#appliedIndex}`);
     this.#appliedIndex = index;
   }
 

@@ -302,16 +302,17 @@ export class LeaderWrites {
     // After the deletion, an id may be unknown, and a series that exists now may need a template or the series limit.
     if (this.#changes.hasDeletion(appliedIndex)) return noneTaken();
     const mayCreate = createsSeries && metaState.templates.isEmpty && !schema.hasAliases;
-    const { taken, places, ...effects } = siftInserts(inserts, {
+    const sifted = siftInserts(inserts, {
       schema,
       templates: createsSeries && !metaState.templates.isEmpty ? metaState.templates : undefined,
       seriesLimits: this.#seriesLimits(status),
       tenantsWithoutSpace: this.#parts.diskSpace.tenantRefusals(status.configuration.voters),
       check: mayCreate ? (payload) => this.#checkNow(payload) : undefined,
     });
+    const { taken, places } = sifted;
     if (taken.length === 0) return noneTaken();
     const payload = encodeCommand(undefined, { kind: "insertBatches", inserts: taken }, epoch);
-    const applied = await this.#append({ session: 0, sequence: 0, payload }, effects, timeoutMs);
+    const applied = await this.#append({ session: 0, sequence: 0, payload }, sifted, timeoutMs);
     if (taken.length === inserts.length) return applied;
     const written = new Set(places);
     for (const i of applied.declined ?? []) written.delete(places[i] as number);

@@ -64,8 +64,7 @@ export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): 
     taken.push({ ...insert, batch: batch.withDevices(devices) });
     places.push(place);
   }
-  const spans = { [Symbol.iterator]: () => spansOf(places.map((place) => inserts[place] as BatchInsert)) };
-  return { taken, places, spans, creates, deletes: [] };
+  return { taken, places, spans: new TakenSpans(inserts, places), creates, deletes: [] };
 }
 
 function activatesTemplate(device: string, { templates, schema }: SiftRules): boolean {
@@ -85,10 +84,23 @@ function createdBy(batch: RowBatch, { check, seriesLimits }: SiftRules): Iterabl
   }
 }
 
-function* spansOf(inserts: readonly BatchInsert[]): Generator<DeviceSpan> {
-  for (const { batch } of inserts)
-    for (const [row, device] of batch.devices.entries()) {
-      const time = batch.timeAt(row);
-      yield { device, from: time, to: time };
+/** The rows of the accepted inserts. V8 builds an object literal with a computed key too slowly for every entry. */
+class TakenSpans implements Iterable<DeviceSpan> {
+  readonly #inserts: readonly BatchInsert[];
+  readonly #places: readonly number[];
+
+  constructor(inserts: readonly BatchInsert[], places: readonly number[]) {
+    this.#inserts = inserts;
+    this.#places = places;
+  }
+
+  *[Symbol.iterator](): Generator<DeviceSpan> {
+    for (const place of this.#places) {
+      const { batch } = this.#inserts[place] as BatchInsert;
+      for (const [row, device] of batch.devices.entries()) {
+        const time = batch.timeAt(row);
+        yield { device, from: time, to: time };
+      }
     }
+  }
 }

@@ -59,6 +59,8 @@ export interface EncodedRequests {
 export class RequestTable {
   readonly #limits: RequestTableLimits;
   readonly #sessions = new Map<number, SessionRecord>();
+  /** The last record of `#sessions`, if it is known. Moving it there again would make the map rebuild its table. */
+  #newest: SessionRecord | undefined;
   #outcomeCount = 0;
   #hasExpired = false;
 
@@ -102,13 +104,16 @@ export class RequestTable {
   #use(request: RequestId): SessionRecord | undefined {
     const known = this.#sessions.get(request.session);
     if (known !== undefined) {
+      if (known === this.#newest) return known;
       this.#sessions.delete(request.session);
       this.#sessions.set(request.session, known);
+      this.#newest = known;
       return known;
     }
     if (this.#hasExpired && request.retry) return undefined;
     const session = { floor: 0, doubtBelow: this.#hasExpired ? request.sequence : 0, outcomes: new Map() };
     this.#sessions.set(request.session, session);
+    this.#newest = session;
     if (this.#sessions.size > this.#limits.maxSessions) this.#expireOldest();
     return session;
   }
