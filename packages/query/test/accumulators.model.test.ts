@@ -175,3 +175,17 @@ it("merges partial results of INT32 and INT64 series without rounding", () => {
   );
   expect(merged).toEqual(columnFromValues(DataType.INT64, [large, 7n]));
 });
+
+it.each([2 ** 19 - 1, 2 ** 19, -(2 ** 19), -(2 ** 19) - 1, 2 ** 31 - 1])("sums long runs of the INT64 %i", (value) => {
+  const rows = 20_000;
+  const times = { base: 0n, offsets: new Float64Array(rows) };
+  const runs = { count: 2, ids: Uint32Array.of(0, 1), from: Uint32Array.of(5000, 2), to: Uint32Array.of(rows, 10_002) };
+  for (const step of [1, 2]) {
+    const values = Array.from({ length: rows }, (_, row) => (row % step === 0 ? value : null));
+    const sums = new Accumulators([{ name: "sum", inputs: [0], type: DataType.DOUBLE }], [DataType.INT64], () => {});
+    sums.resize(2);
+    sums.update([columnFromValues(DataType.INT64, values)], times, runs);
+    const expected = [15_000, 10_000].map((count) => (count / step) * value);
+    expect(sums.finish(runs.ids)).toEqual([columnFromValues(DataType.DOUBLE, expected)]);
+  }
+});

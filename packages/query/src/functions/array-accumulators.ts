@@ -82,25 +82,75 @@ function sumValues(values: Float64Array, present: Uint8Array | undefined, from: 
   return sum;
 }
 
-/** Saves the separate pass that converts INT64 values. */
-function sumIntegers(halves: Int32Array, from: number, to: number): number {
-  let sum = 0;
-  let lowBits = 0;
-  let highBits = 0;
-  for (let word = from << 1, end = to << 1; word < end; word += 2) {
-    const low = halves[word] as number;
-    lowBits |= low;
-    highBits |= halves[word + 1] as number;
-    sum = (sum + low) | 0;
+/** `SUMMED_ROWS` integers with this many bits and a sign have a sum of 32 bits. */
+const SMALL_BITS = 19;
+/** Running totals pay if the runs cover at least this share of their rows. */
+const MIN_COVERED_SHARE = 1 / 2;
+
+/** For each row, the sum modulo 2^32 and the number of the values before it. An update does not pause, so all share these. */
+let totals = new Int32Array(0);
+let pointsBefore = new Int32Array(0);
+
+/** Fills the running totals for the rows of these runs. Returns false unless all those have small integers. */
+function findTotals(halves: Int32Array, present: Uint8Array | undefined, { count, from, to }: Runs): boolean {
+  let first = from[0] ?? 0;
+  let end = 0;
+  let rows = 0;
+  for (let run = 0; run < count; run++) {
+    const start = (from[run] as number) | 0;
+    const stop = (to[run] as number) | 0;
+    if (start < first) first = start;
+    if (stop > end) end = stop;
+    rows += stop - start;
   }
-  // Values from 0 to 2^19 need no conversion, and `SUMMED_ROWS` of them cannot overflow.
-  return ((lowBits >>> 19) | highBits) === 0 ? sum : sumLargeIntegers(halves, from, to);
+  if (rows < MIN_COVERED_SHARE * (end - first)) return false;
+  if (totals.length <= end) {
+    totals = new Int32Array(2 * end + 1);
+    pointsBefore = new Int32Array(2 * end + 1);
+  }
+  totals[first] = 0;
+  pointsBefore[first] = 0;
+  return present === undefined
+    ? addUp(halves, first | 0, end, totals)
+    : addUpPresent(halves, present, first | 0, end, totals, pointsBefore);
 }
 
-function sumLargeIntegers(halves: Int32Array, from: number, to: number): number {
-  let sum = 0;
-  for (let row = from; row < to; row++) sum += roundedAt(halves, row);
-  return sum;
+/** Returns 0 for a small integer. */
+function excessOf(low: number, high: number): number {
+  return ((low + (1 << SMALL_BITS)) >> (SMALL_BITS + 1)) | (high ^ (low >> 31));
+}
+
+function addUp(halves: Int32Array, first: number, end: number, sums: Int32Array): boolean {
+  let excess = 0;
+  for (let row = first, sum = 0; row < end; row++) {
+    const low = halves[row << 1] as number;
+    excess |= excessOf(low, halves[(row << 1) + 1] as number);
+    sum = (sum + low) | 0;
+    sums[row + 1] = sum;
+  }
+  return excess === 0;
+}
+
+/** It has no branch on the null map, which the processor could not predict. */
+function addUpPresent(
+  halves: Int32Array,
+  present: Uint8Array,
+  first: number,
+  end: number,
+  sums: Int32Array,
+  counts: Int32Array,
+): boolean {
+  let excess = 0;
+  for (let row = first, sum = 0, points = 0; row < end; row++) {
+    const mask = ((present[row >>> 3] as number) << (31 - (row & 7))) >> 31;
+    const low = (halves[row << 1] as number) & mask;
+    excess |= excessOf(low, (halves[(row << 1) + 1] as number) & mask);
+    sum = (sum + low) | 0;
+    points -= mask;
+    sums[row + 1] = sum;
+    counts[row + 1] = points;
+  }
+  return excess === 0;
 }
 
 /** Returns the first of each cell's `width` numbers as a count. One of type DOUBLE, as in a `SetsMessage`, is null instead of 0. */
@@ -159,16 +209,19 @@ export class Sum extends ArrayAccumulator {
 
   update(rows: InputRows): void {
     const { type, values, present } = rows.column;
-    if (type === DataType.INT64 && present === undefined) this.#addIntegers(halvesOf(values), rows.runs);
+    const hasTotals = type === DataType.INT64 && findTotals(halvesOf(values), present, rows.runs);
+    if (hasTotals) this.#addTotals(totals, present && pointsBefore, rows.runs);
     else this.#addDoubles(rows.doubles, present, rows.runs);
   }
 
-  #addIntegers(halves: Int32Array, { count, ids, from, to }: Runs): void {
+  /** Small integers need no conversion, and a run then needs no loop over its rows. */
+  #addTotals(sums: Int32Array, counts: Int32Array | undefined, { count, ids, from, to }: Runs): void {
     const { numbers } = this;
     for (let run = 0; run < count; run++)
       for (let row = (from[run] as number) | 0, end = (to[run] as number) | 0; row < end; row += SUMMED_ROWS) {
         const next = Math.min(end, row + SUMMED_ROWS);
-        addSum(numbers, (ids[run] as number) | 0, next - row, sumIntegers(halves, row, next), 0);
+        const points = counts === undefined ? next - row : (counts[next] as number) - (counts[row] as number);
+        addSum(numbers, (ids[run] as number) | 0, points, ((sums[next] as number) - (sums[row] as number)) | 0, 0);
       }
   }
 

@@ -155,7 +155,8 @@ export class Aggregation<Store extends CellStore = Accumulators> {
     const cells = new Uint32Array(keys.length);
     let count = 0;
     for (const key of new Float64Array(this.#pages.keys()).sort()) {
-      const first = this.#pages.get(key) as number;
+      const partition = Math.floor(key / this.#grid.count);
+      const first = this.cellOf(partition, key - partition * this.#grid.count);
       for (let at = 0; at < this.#pageCells; at++) {
         if (this.#isFilled[first + at] === 0) continue;
         keys[count] = key + at;
