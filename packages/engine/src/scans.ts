@@ -26,7 +26,7 @@ export interface Runs {
 
 /** A read of many devices. Its callbacks identify a device by its position in `devices`. */
 export interface DevicesRequest {
-  /** Their ids, or the paths of a few. A device that does not exist is empty. */
+  /** Their ids, or the paths of a few. A device that does not exist is empty. The array must not change later. */
   readonly devices: Uint32Array | readonly string[];
   readonly seriesOf: (device: number) => readonly ScannedSeries[];
   readonly range: TimeRange;

@@ -50,6 +50,10 @@ class Fleet {
 
   delete(device: string, measurement: string, time: bigint): void {
     this.host.apply({ kind: "deleteData", patterns: [`${device}.${measurement}`], from: time, to: time });
+    this.forget(device, measurement, time);
+  }
+
+  forget(device: string, measurement: string, time: bigint): void {
     this.#rows.get(device)?.get(time)?.delete(measurement);
   }
 
@@ -240,6 +244,61 @@ it("returns the devices that leave out values in one batch for each source", asy
   expect(await Array.fromAsync(fleet.host.engine.scan(request))).toHaveLength(1);
   await fleet.checkEverywhere();
   expect(await Array.fromAsync(fleet.host.engine.scan(request))).toHaveLength(1);
+});
+
+it("tells rows apart when a memtable has more layouts than it keeps the names of", async () => {
+  const fleet = await openFleet();
+  for (const n of range(0, 1200)) fleet.write([n], ["root.sg.other"], [`other${n}`]);
+  for (const time of range(60, 3))
+    for (const [at, device] of DEVICES.entries()) {
+      const names = [["a"], ["b"], ["b", "a"]];
+      fleet.write([2 * time, 2 * time + 1], [device], names[(at + time) % names.length]);
+    }
+  await fleet.check();
+});
+
+it("does not take the buffered rows of a dropped series for those of a new one with its name", async () => {
+  const fleet = await openFleet();
+  for (const time of [10n, 20n, 30n, 40n, 50n]) fleet.forget(FIRST, "a", time);
+  expect(fleet.host.apply({ kind: "deleteSeries", patterns: [`${FIRST}.a`] }).ok).toBe(true);
+  await fleet.check();
+  fleet.write([60], [FIRST], ["a"]);
+  await fleet.check();
+});
+
+it("skips buffered rows by their bounds, but never one that passes", async () => {
+  const fleet = await openFleet();
+  const rowsFrom = async (least: number): Promise<number[]> => {
+    const needsBlock: ScanRequest["needsBlock"] = (_, of) => Number(of(0)?.max ?? least) >= least;
+    return (await fleet.read({ isUnordered: true, needsBlock })).flat().map(([, a]) => a as number);
+  };
+  for (const time of range(100, 900)) {
+    fleet.write([time]);
+    if (time % 25 !== 0) continue;
+    const all = fleet.expected().flatMap((rows) => rows.map(([, a]) => a as number));
+    const least = Math.max(...all);
+    const found = await rowsFrom(least);
+    expect(found).toContain(least);
+    if (time >= 900) expect(found.length).toBeLessThan(all.length / 2);
+  }
+});
+
+it("follows the schema and the request when it gets the same array of ids again", async () => {
+  const fleet = new Fleet(await start());
+  const { host } = fleet;
+  fleet.write([1], DEVICES, ["a"]);
+  const devices = Uint32Array.from(DEVICES.keys(), (at) => at + 1);
+  await fleet.check({ devices });
+  fleet.write([2], [SECOND]);
+  await fleet.check({ devices });
+  const onlyB = SERIES.slice(1);
+  const found = await fleet.read({ devices, isUnordered: true, seriesOf: () => onlyB });
+  expect(found[1]).toEqual([[2n, fleet.expected()[1]?.[1]?.[2]]]);
+  await fleet.check({ devices });
+  fleet.delete(SECOND, "b", 2n);
+  expect(host.apply({ kind: "deleteSeries", patterns: [`${SECOND}.b`] }).ok).toBe(true);
+  fleet.write([3], [SECOND]);
+  await fleet.check({ devices });
 });
 
 it("cuts packs and buffered rows at the TTL of each device", async () => {

@@ -21,6 +21,13 @@ export function presenceBytes(rows: number): number {
   return (rows + 7) >>> 3;
 }
 
+/** Returns a null map in which all rows have a value. */
+export function fullPresence(rows: number): Uint8Array {
+  const present = new Uint8Array(presenceBytes(rows)).fill(0xff);
+  if (rows > 0) present[present.length - 1] = 0xff >> (-rows & 7);
+  return present;
+}
+
 /** True when row `i` has a value. */
 export function hasBit(present: Uint8Array | undefined, i: number): boolean {
   return present === undefined || (((present[i >>> 3] as number) >>> (i & 7)) & 1) === 1;
@@ -34,6 +41,11 @@ export function clearBit(present: Uint8Array, i: number): void {
   present[i >>> 3] = (present[i >>> 3] as number) & ~(1 << (i & 7));
 }
 
+/** The bits that the rows [from, to) have in one byte of a null map. */
+export function bitsOfRows(byte: number, from: number, to: number): number {
+  return (0xff << Math.max(0, from - (byte << 3))) & (0xff >> Math.max(0, (byte << 3) + 8 - to));
+}
+
 /** How many of the rows [from, to) have a value. */
 export function countBits(present: Uint8Array, from: number, to: number): number {
   let count = 0;
@@ -44,7 +56,7 @@ export function countBits(present: Uint8Array, from: number, to: number): number
   return count;
 }
 
-function bitsOfByte(byte: number): number {
+export function bitsOfByte(byte: number): number {
   const pairs = byte - ((byte >>> 1) & 0x55);
   const quads = (pairs & 0x33) + ((pairs >>> 2) & 0x33);
   return (quads + (quads >>> 4)) & 0x0f;

@@ -21,6 +21,7 @@ export {
 } from "./block/block-batch.ts";
 export {
   allocateValues,
+  bitsOfRows,
   blobColumn,
   bytesAt,
   bytesOf,
@@ -30,6 +31,7 @@ export {
   DecodeBuffer,
   emptyColumn,
   type FixedValues,
+  fullPresence,
   hasBit,
   isPresent,
   pooledValues,
@@ -37,6 +39,7 @@ export {
   rowsOf,
   setBit,
   sharedMemory,
+  sliceBits,
   textAt,
   textsFor,
   valueAt,
@@ -124,8 +127,8 @@ export {
   rowNumbers,
   sliceBatch,
   sliceColumn,
+  spliceColumns,
   takeColumn,
-  takeFromColumns,
   takeRows,
   takeTimes,
 } from "./rows.ts";

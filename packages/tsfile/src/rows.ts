@@ -1,9 +1,11 @@
-import { assert, copyBytes } from "@ringtide/common";
+import { assert } from "@ringtide/common";
 import {
   allocateValues,
+  bitsOfRows,
   bytesOf,
   copyBits,
   type FixedValues,
+  fullPresence,
   hasBit,
   presenceBytes,
   rowsOf,
@@ -226,81 +228,40 @@ function takeFixed(values: FixedValues, rows: Uint32Array, out: FixedValues): vo
   }
 }
 
-/** Like `takeColumn`, but value i is row `rows[i]` of `sources[sourceOf[i]]`. These must have the given type. */
-export function takeFromColumns(
-  type: DataType,
-  sources: readonly (Column | undefined)[],
-  sourceOf: Uint16Array,
-  rows: Uint32Array,
-  allocate = allocateValues,
-): Column {
-  const bits = sources.map((source) => source?.present);
-  const present = bits.some((one) => one !== undefined) ? takeBitsFrom(bits, sourceOf, rows) : undefined;
-  const out = allocate(type, rows.length);
-  if (hasBytes(out)) return { type: out.type, values: takeTextsFrom(sources, sourceOf, rows), present };
-  const unitsOf = (values: FixedValues) => (values instanceof Uint8Array ? values : wordsOf(values));
-  const units = sources.map((source) => source && unitsOf(source.values as FixedValues));
-  (widthOf(type) === 8 ? takePairsFrom : takeUnitsFrom)(units, sourceOf, rows, unitsOf(out.values));
-  return { type, values: out.values, present } as Column;
+/**
+ * Joins ranges of rows that come from different columns. Range i is the rows of `sources[i]` from the end of the previous
+ * range up to `ends[i]`. There must be a range, and all sources must have one type.
+ */
+export function spliceColumns(sources: readonly Column[], ends: readonly number[], allocate = allocateValues): Column {
+  const { type } = sources[0] as Column;
+  const rows = ends.at(-1) as number;
+  if (widthOf(type) !== 8 && type !== DataType.INT32 && type !== DataType.FLOAT)
+    return concatColumns(sources.map((source, i) => sliceColumn(source, ends[i - 1] ?? 0, ends[i] as number)));
+  const { values } = allocate(type, rows);
+  const out = wordsOf(values as WordValues);
+  const shift = widthOf(type) >> 3;
+  const present = sources.some((source) => source.present !== undefined) ? fullPresence(rows) : undefined;
+  const views = new Map<Column, Int32Array>();
+  for (let i = 0, from = 0; i < ends.length; from = ends[i++] as number) {
+    const source = sources[i] as Column;
+    const to = ends[i] as number;
+    let words = views.get(source);
+    if (words === undefined) {
+      words = wordsOf(source.values as WordValues);
+      views.set(source, words);
+    }
+    for (let word = from << shift; word < to << shift; word++) out[word] = words[word] as number;
+    if (source.present !== undefined) copyNulls(source.present, from, to, present as Uint8Array);
+  }
+  return { type, values, present } as Column;
 }
 
-type Units = Uint8Array | Int32Array;
+type WordValues = Exclude<FixedValues, Uint8Array>;
 
-function takeBitsFrom(
-  sources: readonly (Uint8Array | undefined)[],
-  sourceOf: Uint16Array,
-  rows: Uint32Array,
-): Uint8Array | undefined {
-  const out = new Uint8Array(presenceBytes(rows.length));
-  let count = 0;
-  for (let i = 0; i < rows.length; i++) {
-    const bits = sources[sourceOf[i] as number];
-    const row = rows[i] as number;
-    const bit = bits === undefined ? 1 : ((bits[row >>> 3] as number) >>> (row & 7)) & 1;
-    (out[i >>> 3] as number) |= bit << (i & 7);
-    count += bit;
-  }
-  return count === rows.length ? undefined : out;
-}
-
-function takeUnitsFrom(
-  sources: readonly (Units | undefined)[],
-  sourceOf: Uint16Array,
-  rows: Uint32Array,
-  out: Units,
-): void {
-  for (let i = 0; i < rows.length; i++) out[i] = (sources[sourceOf[i] as number] as Units)[rows[i] as number] as number;
-}
-
-function takePairsFrom(
-  sources: readonly (Units | undefined)[],
-  sourceOf: Uint16Array,
-  rows: Uint32Array,
-  out: Units,
-): void {
-  for (let i = 0; i < rows.length; i++) {
-    const source = sources[sourceOf[i] as number] as Units;
-    const row = (rows[i] as number) << 1;
-    out[2 * i] = source[row] as number;
-    out[2 * i + 1] = source[row + 1] as number;
-  }
-}
-
-function takeTextsFrom(sources: readonly (Column | undefined)[], sourceOf: Uint16Array, rows: Uint32Array): TextVector {
-  const textsAt = (i: number) => sources[sourceOf[i] as number]?.values as TextVector;
-  const offsets = new Uint32Array(rows.length + 1);
-  for (let i = 0; i < rows.length; i++) {
-    const own = textsAt(i).offsets;
-    const row = rows[i] as number;
-    offsets[i + 1] = (offsets[i] as number) + (own[row + 1] as number) - (own[row] as number);
-  }
-  const bytes = new Uint8Array(offsets[rows.length] as number);
-  for (let i = 0; i < rows.length; i++) {
-    const own = textsAt(i);
-    const row = rows[i] as number;
-    copyBytes(own.bytes, own.offsets[row] as number, own.offsets[row + 1] as number, bytes, offsets[i] as number);
-  }
-  return { offsets, bytes };
+/** Clears the bits of those rows in [from, to) that have no value in `source`. */
+function copyNulls(source: Uint8Array, from: number, to: number, out: Uint8Array): void {
+  for (let byte = from >>> 3; byte << 3 < to; byte++)
+    (out[byte] as number) &= (source[byte] as number) | ~bitsOfRows(byte, from, to);
 }
 
 /** Copies the texts of the given rows into a new vector. */

@@ -1,11 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { encodeBlock, openHeader } from "../src/block/block.ts";
-import { decodeNarrow } from "../src/block/narrow-columns.ts";
+import { decodeNarrow, takeNarrow } from "../src/block/narrow-columns.ts";
 import { columnFromValues, wordsOf } from "../src/columns.ts";
 import { decodeInt32s, decodeInt64s, encodeInt64s } from "../src/encoding/integers.ts";
 import { Sink, Source } from "../src/encoding/streams.ts";
 import * as shared from "../src/loops.ts";
 import { FRAME_VALUES, type Loops, PlainLoops } from "../src/plain-loops.ts";
+import { rowNumbers, takeColumn } from "../src/rows.ts";
 import { DataType, MAX_BLOCK_ROWS } from "../src/types.ts";
 
 const noise = (row: number): number => Math.imul(Math.imul(row + 1, 0x9e3779b1) >>> 3, 0x85ebca6b) ^ (row << 9);
@@ -135,6 +136,24 @@ describe("narrow columns", () => {
     for (const type of [DataType.INT32, DataType.INT64])
       for (const end of [0, 1, 1025, ROWS])
         expect(narrowValues(type, of, end)).toEqual(Array.from({ length: end }, (_, row) => of(row)));
+  });
+
+  it.each([
+    ["INT32", DataType.INT32, (row: number) => noise(row) >> 20],
+    ["INT64", DataType.INT64, (row: number) => noise(row) >> 20],
+    ["decimals", DataType.DOUBLE, (row: number) => (noise(row) >> 20) / 100],
+    ["distinct texts", DataType.TEXT, (row: number) => `${noise(row)}`],
+    ["repeated texts", DataType.TEXT, (row: number) => "text".repeat(row % 4)],
+  ])("takes rows of %s between nulls", (_, type, of) => {
+    const values = Array.from({ length: ROWS }, (_, row) => (noise(row) % 5 === 0 ? undefined : of(row)));
+    const column = columnFromValues(type, values);
+    const bytes = encodeBlock({ rows: ROWS, times: undefined, columns: [column] }, 1);
+    const { header } = openHeader(bytes);
+    for (const step of [1, 7, 1000, ROWS - 1]) {
+      const rows = rowNumbers(0, ROWS).filter((row) => row % step === 0);
+      const source = new Source(bytes).open(header.sizeBytes, bytes.length, () => "the column");
+      expect(takeNarrow(source, header, 0, rows)).toEqual(takeColumn(column, rows));
+    }
   });
 
   it("decodes decimals", () => {

@@ -16,7 +16,7 @@ import {
   rowsOf,
   sliceBatch,
   sortBatchByTime,
-  takeFromColumns,
+  spliceColumns,
   takeRows,
   timeAt,
   timesFromNumbers,
@@ -89,16 +89,15 @@ describe("rows of a batch", () => {
     ]);
   });
 
-  it.each(TYPES)("can be taken from several columns of type %i", (type) => {
-    const picks = fc.array(fc.tuple(fc.nat(2), fc.nat(8)), { maxLength: 30 });
+  it.each(TYPES)("can be spliced from several columns of type %i", (type) => {
+    const ranges = fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 10 })), { minLength: 1, maxLength: 4 });
     fc.assert(
-      fc.property(fc.array(columnOfType(type, 9), { minLength: 3, maxLength: 3 }), picks, (sources, picked) => {
-        const sourceOf = Uint16Array.from(picked, ([source]) => source);
-        const rows = Uint32Array.from(picked, ([, row]) => row);
-        const taken = takeFromColumns(type, sources, sourceOf, rows);
-        expect(picked.map((_, i) => valueAt(taken, i))).toEqual(
-          picked.map(([source, row]) => valueAt(sources[source] as Column, row)),
-        );
+      fc.property(fc.array(columnOfType(type, 40), { minLength: 3, maxLength: 3 }), ranges, (columns, picked) => {
+        const sources = picked.map(([source]) => columns[source] as Column);
+        const ofRows = picked.flatMap(([source, rows]) => new Array<Column>(rows).fill(columns[source] as Column));
+        const ends = picked.map((_, i) => picked.slice(0, i + 1).reduce((sum, [, rows]) => sum + rows, 0));
+        const spliced = spliceColumns(sources, ends);
+        expect(ofRows.map((_, row) => valueAt(spliced, row))).toEqual(ofRows.map(valueAt));
       }),
     );
   });

@@ -6,6 +6,7 @@ import {
   MAX_INSERT_DECODED_BYTES,
   type RowBatch,
   type RowFormat,
+  type RowLayout,
 } from "@ringtide/tsfile";
 import { BufferedRows, MAX_BUFFERED_ROWS, MAX_DECODED_ROWS } from "./buffered-rows.ts";
 import { type FormatsCopy, RowFormats } from "./row-formats.ts";
@@ -46,8 +47,6 @@ export class BufferFacts {
   hasBlocks = false;
   /** False only if no two of its rows have the same time. */
   mayRepeatTime = false;
-  /** The first series of every row, if all have the same consecutive ids, or else 0. */
-  firstSeriesId = 0;
   /** Log position of the newest row. */
   index = 0;
   era = 0;
@@ -64,6 +63,8 @@ export interface LoggedRows {
   readonly lastRows: number;
   readonly pages: PageList;
   readonly formats: readonly RowFormat[];
+  /** See `RowFormats.layouts`. */
+  readonly layouts: readonly (RowLayout | undefined)[];
 }
 
 /** The buffers of a frozen memtable, for another thread. */
@@ -334,7 +335,6 @@ export class RowBuffers {
     facts.lateRows = history >>> 2;
     facts.hasBlocks = (history & HAS_BLOCKS) !== 0;
     facts.mayRepeatTime = (history & MAY_REPEAT_TIME) !== 0;
-    facts.firstSeriesId = this.#mixed.size > 0 && this.#mixed.has(buffer) ? 0 : this.#get(buffer, RUN_ID);
     facts.index = this.#get(buffer, INDEX);
     facts.era = this.#get(buffer, ERA);
     facts.first = this.#get(buffer, FIRST);
@@ -345,7 +345,8 @@ export class RowBuffers {
   /** The log may still list rows that were removed from their buffers. Those devices have blocks. */
   logged(): LoggedRows {
     const segments = this.#log.segments.slice();
-    return { segments, lastRows: segments.at(-1)?.rows ?? 0, pages: this.#pages.list, formats: this.#formats.list };
+    const { list: formats, layouts } = this.#formats;
+    return { segments, lastRows: segments.at(-1)?.rows ?? 0, pages: this.#pages.list, formats, layouts };
   }
 
   /** Records the series of a row that differ from those of the previous row. */

@@ -5,165 +5,231 @@ import {
   type allocateValues,
   type Column,
   type ColumnFormat,
+  clearBit,
   columnFromValues,
-  type DataType,
-  emptyColumn,
+  DataType,
   type FixedValues,
+  fullPresence,
   hasBytes,
-  presenceBytes,
   type RowFormat,
-  setBit,
   type TextVector,
   type Value,
   valueAs,
   wordsOf,
 } from "@ringtide/tsfile";
-import { bodyOf, positionOf, textBytesBefore } from "./row-pages.ts";
+import {
+  bodyOf,
+  formatNumberOf,
+  PAGE_BYTES,
+  type PageList,
+  pageOf,
+  positionOf,
+  startOf,
+  textBytesBefore,
+} from "./row-pages.ts";
 
-/** Consecutive rows of a list that have one page and one format, and the wanted series in the same columns. */
-export interface Stretch {
-  readonly page: DataView;
-  readonly format: RowFormat;
-  /** The column of each wanted series, or -1. */
-  readonly columns: readonly number[];
-  /** The end of its rows in the list. They begin where the previous stretch ends. */
-  to: number;
-}
-
+/** Rows of a memtable, with the columns that the wanted series have in each. */
 export interface RowList {
-  readonly stretches: readonly Stretch[];
+  readonly pages: PageList;
+  readonly formats: readonly RowFormat[];
+  readonly addresses: Float64Array;
+  /** A row has a series in the column `columns[starts[row] + series]`, which is -1 if it lacks it. */
+  readonly starts: Int32Array;
+  readonly columns: readonly number[];
+  /** Finds that column for a row whose start is `UNLISTED`. It tries `guess` first. */
+  readonly search: (row: number, series: number, guess: number) => number;
+}
+
+export const UNLISTED = -1;
+
+/** Returns the list with only these rows. */
+export function takeListed(list: RowList, rows: Uint32Array, allocate: typeof allocateValues): RowList {
+  const { pages, formats, columns } = list;
+  const addresses = allocate(DataType.DOUBLE, rows.length).values as Float64Array;
+  const starts = allocate(DataType.INT32, rows.length).values as Int32Array;
+  for (let i = 0; i < rows.length; i++) {
+    addresses[i] = list.addresses[rows[i] as number] as number;
+    starts[i] = list.starts[rows[i] as number] as number;
+  }
+  const search: RowList["search"] = (row, series, guess) => list.search(rows[row] as number, series, guess);
+  return { pages, formats, addresses, starts, columns, search };
+}
+
+/** Divides a list into *stretches*: consecutive rows with one page, one format, and the series in the same columns. */
+export class ListReader {
+  readonly #list: RowList;
   /** The position of each row in its page. */
-  readonly places: Uint16Array;
-}
+  readonly #places: Int32Array;
+  /** For each stretch. */
+  readonly #ends: number[] = [];
+  readonly #pages: DataView[] = [];
+  readonly #formats: RowFormat[] = [];
+  /** The columns of the series that is being read. */
+  readonly #columns: Int32Array;
 
-/** Returns the list with only these rows, which ascend. */
-export function takeListed({ stretches, places }: RowList, rows: Uint32Array): RowList {
-  const taken: Stretch[] = [];
-  const own = new Uint16Array(rows.length);
-  let next = 0;
-  for (const { page, format, columns, to } of stretches) {
-    const from = next;
-    for (; next < rows.length && (rows[next] as number) < to; next++)
-      own[next] = places[rows[next] as number] as number;
-    if (next > from) taken.push({ page, format, columns, to: next });
+  constructor(list: RowList, allocate: typeof allocateValues) {
+    this.#list = list;
+    this.#places = allocate(DataType.INT32, list.starts.length).values as Int32Array;
+    for (let row = 0; row < list.starts.length; ) row = this.#addStretch(row);
+    this.#columns = allocate(DataType.INT32, this.#ends.length).values as Int32Array;
   }
-  return { stretches: taken, places: own };
-}
 
-export function readListed(list: RowList, series: number, type: DataType, allocate: typeof allocateValues): Column {
-  const { stretches, places } = list;
-  let found = 0;
-  for (const { format, columns } of stretches) {
-    const column = columns[series] as number;
-    if (column < 0) continue;
-    if (format.types[column] !== type) return readWidened(list, series, type);
-    found++;
+  /** Returns its end. */
+  #addStretch(from: number): number {
+    const { pages, formats, addresses, starts } = this.#list;
+    const places = this.#places;
+    const first = addresses[from] as number;
+    const page = pageOf(pages, first);
+    const pageAddress = first - startOf(first);
+    const formatNumber = formatNumberOf(page, startOf(first));
+    const start = starts[from] as number;
+    const end = start === UNLISTED ? from + 1 : starts.length;
+    let row = from;
+    for (; row < end && starts[row] === start; row++) {
+      const place = (addresses[row] as number) - pageAddress;
+      if (place < 0 || place >= PAGE_BYTES || formatNumberOf(page, place | 0) !== formatNumber) break;
+      places[row] = place;
+    }
+    this.#ends.push(row);
+    this.#pages.push(page);
+    this.#formats.push(formats[formatNumber] as RowFormat);
+    return row;
   }
-  if (found === 0) return emptyColumn(type, places.length);
-  const out = allocate(type, places.length);
-  const values = hasBytes(out) ? readTexts(list, series) : readNumbers(list, series, type, out.values);
-  return { type, values, present: found === stretches.length ? undefined : presenceOf(list, series) } as Column;
-}
 
-function presenceOf({ stretches, places }: RowList, series: number): Uint8Array {
-  const present = new Uint8Array(presenceBytes(places.length));
-  let row = 0;
-  for (const { columns, to } of stretches) for (; row < to; row++) if (columns[series] !== -1) setBit(present, row);
-  return present;
-}
-
-function readNumbers({ stretches, places }: RowList, series: number, type: DataType, out: FixedValues): FixedValues {
-  const target = new DataView(out.buffer, out.byteOffset, out.byteLength);
-  const words = out instanceof BigInt64Array ? wordsOf(out) : undefined;
-  const width = out.BYTES_PER_ELEMENT;
-  let from = 0;
-  for (const stretch of stretches) {
-    const { page, format, columns, to } = stretch;
-    const number = columns[series] as number;
-    const column = number < 0 ? undefined : format.columns[number];
-    const isPlain = column?.isNarrow === true && column.textsBefore === 0;
-    if (isPlain && out instanceof Float64Array) readDoubles(stretch, column, places, from, out);
-    else if (isPlain && words !== undefined && fitsInt32(column)) readIntegers(stretch, column, places, from, words);
-    else if (column !== undefined)
-      for (let row = from; row < to; row++) {
-        const at = places[row] as number;
-        format.widen(number, type, page, bodyOf(at, format) + textBytesBefore(page, at, column), target, row * width);
-      }
-    from = to;
+  read(series: number, type: DataType, allocate: typeof allocateValues): Column {
+    const present = this.#findColumns(series);
+    if (!this.#hasType(type)) return this.#readWidened(type);
+    const out = allocate(type, this.#places.length);
+    const values = hasBytes(out) ? this.#readTexts() : this.#readNumbers(type, out.values);
+    return { type, values, present } as Column;
   }
-  return out;
+
+  /** Fills `#columns`, and returns the null map. */
+  #findColumns(series: number): Uint8Array | undefined {
+    const { starts, columns, search } = this.#list;
+    const ends = this.#ends;
+    let present: Uint8Array | undefined;
+    for (let stretch = 0, row = 0, guess = 0; stretch < ends.length; row = ends[stretch++] as number) {
+      const start = starts[row] as number;
+      const column = start === UNLISTED ? search(row, series, guess) : (columns[start + series] as number);
+      this.#columns[stretch] = column;
+      guess = column;
+      if (column >= 0) continue;
+      present ??= fullPresence(starts.length);
+      for (; row < (ends[stretch] as number); row++) clearBit(present, row);
+    }
+    return present;
+  }
+
+  #hasType(type: DataType): boolean {
+    for (let stretch = 0; stretch < this.#ends.length; stretch++) {
+      const column = this.#columns[stretch] as number;
+      if (column >= 0 && (this.#formats[stretch] as RowFormat).types[column] !== type) return false;
+    }
+    return true;
+  }
+
+  #readNumbers(type: DataType, out: FixedValues): FixedValues {
+    const places = this.#places;
+    const ends = this.#ends;
+    const target = new DataView(out.buffer, out.byteOffset, out.byteLength);
+    const doubles = out instanceof Float64Array ? out : undefined;
+    const words = out instanceof BigInt64Array ? wordsOf(out) : undefined;
+    const width = out.BYTES_PER_ELEMENT;
+    for (let stretch = 0, from = 0; stretch < ends.length; from = ends[stretch++] as number) {
+      const number = this.#columns[stretch] as number;
+      if (number < 0) continue;
+      const to = ends[stretch] as number;
+      const page = this.#pages[stretch] as DataView;
+      const format = this.#formats[stretch] as RowFormat;
+      const column = format.columns[number] as ColumnFormat;
+      const body = bodyOf(0, format);
+      const isPlain = column.isNarrow && column.textsBefore === 0;
+      if (isPlain && doubles !== undefined) readDoubles(page, body, column, places, from, to, doubles);
+      else if (isPlain && words !== undefined && fitsInt32(column))
+        readIntegers(page, body, column, places, from, to, words);
+      else
+        for (let row = from; row < to; row++) {
+          const at = places[row] as number;
+          format.widen(number, type, page, at + body + textBytesBefore(page, at, column), target, row * width);
+        }
+    }
+    return out;
+  }
+
+  /** Calls `visit` for each row that has the series, with the position of its value. */
+  #forEachValue(visit: (row: number, page: DataView, position: number, column: ColumnFormat) => void): void {
+    const ends = this.#ends;
+    for (let stretch = 0, row = 0; stretch < ends.length; row = ends[stretch++] as number) {
+      const number = this.#columns[stretch] as number;
+      if (number < 0) continue;
+      const page = this.#pages[stretch] as DataView;
+      const format = this.#formats[stretch] as RowFormat;
+      const column = format.columns[number] as ColumnFormat;
+      for (; row < (ends[stretch] as number); row++)
+        visit(row, page, positionOf(page, this.#places[row] as number, format, column), column);
+    }
+  }
+
+  #readTexts(): TextVector {
+    const rows = this.#places.length;
+    const offsets = new Uint32Array(rows + 1);
+    this.#forEachValue((row, page, position) => {
+      offsets[row + 1] = page.getUint32(position, true);
+    });
+    for (let row = 0; row < rows; row++) (offsets[row + 1] as number) += offsets[row] as number;
+    const bytes = new Uint8Array(offsets[rows] as number);
+    const target = new DataView(bytes.buffer);
+    this.#forEachValue((row, page, position) => {
+      copyRange(page, position + 4, position + 4 + page.getUint32(position, true), target, offsets[row] as number);
+    });
+    return { offsets, bytes };
+  }
+
+  /** A series may have been widened while its rows are being flushed. */
+  #readWidened(type: DataType): Column {
+    const values = new Array<Value | undefined>(this.#places.length).fill(undefined);
+    this.#forEachValue((row, page, position, column) => {
+      values[row] = valueAs(column.valueAt(page, position), type);
+    });
+    return columnFromValues(type, values);
+  }
 }
 
 function fitsInt32({ width, base }: ColumnFormat): boolean {
   return width <= 2 && Math.abs(base) < 2 ** 30;
 }
 
+/** `body` is the distance from the start of a row to its body. */
 function readDoubles(
-  stretch: Stretch,
+  page: DataView,
+  body: number,
   column: ColumnFormat,
-  places: Uint16Array,
+  places: Int32Array,
   from: number,
+  to: number,
   out: Float64Array,
 ): void {
-  const { page, format, to } = stretch;
   const { scale } = column;
-  const position = bodyOf(0, format) + column.position;
+  const position = body + column.position;
   for (let row = from; row < to; row++) out[row] = column.integerAt(page, (places[row] as number) + position) / scale;
 }
 
 function readIntegers(
-  stretch: Stretch,
+  page: DataView,
+  body: number,
   column: ColumnFormat,
-  places: Uint16Array,
+  places: Int32Array,
   from: number,
+  to: number,
   words: Int32Array,
 ): void {
-  const { page, format, to } = stretch;
-  const { width } = column;
-  const base = column.base | 0;
-  const position = bodyOf(0, format) + column.position;
+  const { width, baseLow } = column;
+  const position = body + column.position;
   for (let row = from; row < to; row++) {
     const at = (places[row] as number) + position;
-    const value = base + (width === 1 ? page.getUint8(at) : width === 2 ? page.getUint16(at, true) : 0);
+    const value = baseLow + (width === 1 ? page.getUint8(at) : width === 2 ? page.getUint16(at, true) : 0);
     words[2 * row] = value;
     words[2 * row + 1] = value >> 31;
   }
-}
-
-/** Calls `visit` for each row that has the series, with the position of its value. */
-function forEachValue(
-  { stretches, places }: RowList,
-  series: number,
-  visit: (row: number, page: DataView, position: number, column: ColumnFormat) => void,
-): void {
-  let row = 0;
-  for (const { page, format, columns, to } of stretches) {
-    const column = format.columns[columns[series] as number];
-    if (column === undefined) row = to;
-    else for (; row < to; row++) visit(row, page, positionOf(page, places[row] as number, format, column), column);
-  }
-}
-
-function readTexts(list: RowList, series: number): TextVector {
-  const rows = list.places.length;
-  const offsets = new Uint32Array(rows + 1);
-  forEachValue(list, series, (row, page, position) => {
-    offsets[row + 1] = page.getUint32(position, true);
-  });
-  for (let row = 0; row < rows; row++) (offsets[row + 1] as number) += offsets[row] as number;
-  const bytes = new Uint8Array(offsets[rows] as number);
-  const target = new DataView(bytes.buffer);
-  forEachValue(list, series, (row, page, position) => {
-    copyRange(page, position + 4, position + 4 + page.getUint32(position, true), target, offsets[row] as number);
-  });
-  return { offsets, bytes };
-}
-
-/** A series may have been widened while its rows are being flushed. */
-function readWidened(list: RowList, series: number, type: DataType): Column {
-  const values = new Array<Value | undefined>(list.places.length).fill(undefined);
-  forEachValue(list, series, (row, page, position, column) => {
-    values[row] = valueAs(column.valueAt(page, position), type);
-  });
-  return columnFromValues(type, values);
 }

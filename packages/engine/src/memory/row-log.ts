@@ -1,3 +1,4 @@
+import type { ColumnStatistics } from "@ringtide/tsfile";
 import { type NewRow, type PageList, pageOf, startOf } from "./row-pages.ts";
 
 /** Rows that arrived one after another, in one page and one era. Only the newest segment grows. */
@@ -13,6 +14,8 @@ export interface Segment {
   /** For each row, the number of its buffer, and its position in the page. */
   buffers: Uint32Array;
   places: Uint16Array;
+  /** See `boundsIn`. */
+  bounds: Map<string, ColumnStatistics | undefined> | undefined;
 }
 
 const ROW_BYTES = 6;
@@ -65,6 +68,7 @@ export class RowLog {
       rows: 0,
       buffers: new Uint32Array(capacity),
       places: new Uint16Array(capacity),
+      bounds: undefined,
     };
     this.#segments.push(this.#open);
     return this.#open;

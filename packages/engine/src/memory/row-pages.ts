@@ -107,13 +107,14 @@ export function seriesIdOf(page: DataView, at: number, column: number): number {
   return listsIds(page, at) ? page.getUint32(at - 4 - 4 * column, true) : page.getUint32(at - 4, true) + column;
 }
 
-/** The column of a series in a row that lists its ids, or -1. The search begins at `guess`, if that is a column. */
-export function listedColumnOf(page: DataView, at: number, width: number, id: number, guess: number): number {
-  const first = guess > 0 && guess < width ? guess : 0;
-  for (let column = first; column < width; column++)
-    if (page.getUint32(at - 4 - 4 * column, true) === id) return column;
-  for (let column = first - 1; column >= 0; column--)
-    if (page.getUint32(at - 4 - 4 * column, true) === id) return column;
+/** The column of a series in a row that starts a run and has `width` columns, or -1. It tries `guess` first. */
+export function columnInRun(page: DataView, at: number, width: number, id: number, guess: number): number {
+  if (!listsIds(page, at)) {
+    const column = id - page.getUint32(at - 4, true);
+    return column >= 0 && column < width ? column | 0 : -1;
+  }
+  if (guess >= 0 && guess < width && page.getUint32(at - 4 - 4 * guess, true) === id) return guess;
+  for (let column = 0; column < width; column++) if (page.getUint32(at - 4 - 4 * column, true) === id) return column;
   return -1;
 }
 

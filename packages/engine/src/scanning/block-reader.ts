@@ -110,7 +110,7 @@ export class BlockReader {
 
   /** Leaves out the optional series if the first one has all rows of the block. */
   #columnsOf(at: number, cursor: BlockCursor): number[] {
-    const { selection } = this.#pass;
+    const { selection, hidden } = this.#pass;
     const { series, types } = selection.shapeAt(at);
     const columns: number[] = [];
     for (let i = 0, column = -1; i < series.length; i++) {
@@ -119,7 +119,7 @@ export class BlockReader {
         i === types.length &&
         first >= 0 &&
         cursor.count(first) === cursor.rows &&
-        selection.deletionsOf(at).length === 0
+        hidden.deletionsOf(at).length === 0
       )
         break;
       column = cursor.columnOf(selection.seriesId(at, i), column + 1);
@@ -145,7 +145,7 @@ export class BlockReader {
     if (!statistics.isOneWindow && !statistics.takesSpan(base, firstTime, lastTime)) return "decode";
     if (!series.every((_, i) => statistics.takesSeries(device, i))) return "decode";
     if (statistics.countsRows === true && statisticsOf(0).count < cursor.rows) return "decode";
-    const deletions = selection.deletionsOf(at);
+    const deletions = pass.hidden.deletionsOf(at);
     if (deletions.length === 0) return "statistics";
     const { index } = this.#file.record;
     const touching = deletionsOver(deletions, index, base + BigInt(firstTime), base + BigInt(lastTime));

@@ -42,14 +42,14 @@ interface OwnEntry {
 }
 
 /** A data file, as a scan of many devices reads it. */
-export class FileLayer implements Layer {
-  readonly file: ScannedFile;
+export class FileLayer<File extends ScannedFile = ScannedFile> implements Layer {
+  readonly file: File;
   readonly name: string;
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly #tools: ScanTools;
 
-  constructor(file: ScannedFile, tools: ScanTools) {
+  constructor(file: File, tools: ScanTools) {
     this.file = file;
     this.name = String(file.record.index);
     this.minTime = file.minTime;
@@ -109,10 +109,7 @@ export class FileLayer implements Layer {
   }
 
   *#readAlone(pass: SourcePass, at: number): Steps {
-    const { selection, request } = pass;
-    for (const step of stepsOf(
-      this.#tools.scanAlone(selection.capture(at, request.range.from), [this.file], request),
-    )) {
+    for (const step of stepsOf(this.#tools.scanAlone(pass.capture(at), [this.file], pass.request))) {
       if (isOutput(step) && step.kind === "rows") pass.countRows(at, step.rows);
       yield step;
       if (pass.isRead[at] === 0) return;

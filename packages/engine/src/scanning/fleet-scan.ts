@@ -9,12 +9,12 @@ import type { ScanBatch, ScanRequest } from "../scans.ts";
 import { MAX_DEVICE_BYTES } from "./block-reader.ts";
 import { type CapturedDevice, type ReadableReplica, requiredOf } from "./device-queue.ts";
 import { FileLayer, type ScanTools } from "./file-layer.ts";
+import { HiddenPoints, type Selected } from "./hidden-points.ts";
 import { LogLayer } from "./log-layer.ts";
 import { MemoryLayer } from "./memory-layer.ts";
 import { endOf, findOverlaps } from "./overlaps.ts";
 import { mergeRuns, RunCollector, reverseRuns } from "./run-collector.ts";
 import type { ScannedFile } from "./scanned-file.ts";
-import { Selection } from "./selection.ts";
 import { isOutput, type Layer, SourcePass, type Steps, stepsOf } from "./source-pass.ts";
 
 /** A slice is a number of devices that are captured together. */
@@ -55,7 +55,8 @@ export function hasMuchInMemory({ inMemory, series }: CapturedDevice): boolean {
  */
 export function* scanFleet(replica: ReadableReplica, request: ScanRequest, tools: ScanTools): Steps<Uint32Array> {
   const { range } = request;
-  const selection = yield* Selection.ofRequest(replica, request);
+  const selected = yield* HiddenPoints.ofRequest(replica, request);
+  const { selection } = selected;
   // The log gives each row to one position.
   if (selection.nextListing !== undefined) return selection.requested;
   const isLeft = new Uint8Array(selection.deviceIds.length);
@@ -65,13 +66,13 @@ export function* scanFleet(replica: ReadableReplica, request: ScanRequest, tools
   for (const memtable of [...replica.flushing(), replica.state.memtable]) {
     const { minTime, maxTime } = memtable;
     if (minTime !== undefined && maxTime !== undefined && minTime <= range.to && maxTime >= range.from)
-      layers.push(new LogLayer(memtable, selection, endOf(layers) ?? MIN_TIME, isLeft));
+      layers.push(new LogLayer(memtable, selected, endOf(layers) ?? MIN_TIME, isLeft));
   }
   yield* findOverlaps(selection, request, layers, isLeft);
   // A caller allocates its state for devices as they come. The order that has more runs then finds it sequentially.
   const isMemoryFirst = replica.state.memtable.buffers.rowsPerBuffer > layers.length - 1;
   const inOrder = isMemoryFirst ? [...layers.slice(-1), ...layers.slice(0, -1)] : layers;
-  yield* new SourcePass(selection, request, inverted(isLeft)).read(inOrder);
+  yield* new SourcePass(selected, request, inverted(isLeft)).read(inOrder);
   return positionsOf(isLeft);
 }
 
@@ -85,13 +86,13 @@ export function* scanSlice(
 ): Steps {
   const needed = all.filter(({ at }) => request.needsDevice?.(at) !== false);
   const { small = [], large = [] } = Object.groupBy(needed, (device) => (hasMuchInMemory(device) ? "large" : "small"));
-  const selection = Selection.ofDevices(small);
+  const selected = HiddenPoints.ofDevices(small);
   const isMerged = new Uint8Array(small.length);
   const layers = [...files.map((file) => new FileLayer(file, tools)), new MemoryLayer(small, isMerged)];
-  yield* findOverlaps(selection, request, layers, isMerged);
-  yield* new SourcePass(selection, request, inverted(isMerged)).read(layers);
+  yield* findOverlaps(selected.selection, request, layers, isMerged);
+  yield* new SourcePass(selected, request, inverted(isMerged)).read(layers);
   const unmerged = isMerged.includes(1)
-    ? yield* new Merger(selection, request, layers, memory).read(positionsOf(isMerged))
+    ? yield* new Merger(selected, request, layers, memory).read(positionsOf(isMerged))
     : [];
   for (const device of [...large, ...unmerged.map((at) => small[at] as CapturedDevice)])
     yield* stepsOf(tools.scanAlone(device, files, request));
@@ -122,7 +123,7 @@ export class MergeMemory {
 class Merger {
   /** The positions of the devices that have too many rows for that. */
   readonly #large: number[] = [];
-  readonly #selection: Selection;
+  readonly #selected: Selected;
   readonly #request: ScanRequest;
   readonly #layers: readonly Layer[];
   readonly #memory: MergeMemory;
@@ -131,12 +132,12 @@ class Merger {
   readonly #positions = new Map<number, number>();
   readonly #bytes: Float64Array;
 
-  constructor(selection: Selection, request: ScanRequest, layers: readonly Layer[], memory: MergeMemory) {
+  constructor(selected: Selected, request: ScanRequest, layers: readonly Layer[], memory: MergeMemory) {
     this.#memory = memory;
-    this.#selection = selection;
+    this.#selected = selected;
     this.#request = request;
     this.#layers = layers;
-    this.#bytes = new Float64Array(selection.requested.length);
+    this.#bytes = new Float64Array(selected.selection.requested.length);
     const maySpare = (request.statistics ?? request.needsBlock ?? request.maxRows) !== undefined;
     this.#maxDeviceBytes = maySpare ? MAX_SPARED_BYTES : MAX_DEVICE_BYTES;
   }
@@ -159,7 +160,7 @@ class Merger {
     const { devices, seriesOf, range, signal, needsDevice, blocks, descending } = this.#request;
     const isRead = new Uint8Array(this.#bytes.length);
     for (const at of positions) {
-      this.#positions.set(this.#selection.requested[at] as number, at);
+      this.#positions.set(this.#selected.selection.requested[at] as number, at);
       if (this.#bytes[at] === Number.POSITIVE_INFINITY) continue;
       isRead[at] = 1;
       this.#bytes[at] = 0;
@@ -167,7 +168,7 @@ class Merger {
     const counts: BlockCounts | undefined = blocks && { inRange: 0, decoded: 0, rows: 0, files: new Set() };
     const request = { devices, seriesOf, range, signal, needsDevice, blocks: counts };
     const largeBefore = this.#large.length;
-    for (const step of new SourcePass(this.#selection, request, isRead).read(this.#layers)) {
+    for (const step of new SourcePass(this.#selected, request, isRead).read(this.#layers)) {
       if (isOutput(step)) this.#add(step as ScanBatch, isRead);
       yield isOutput(step) ? undefined : step;
       // The blocks of a large device are counted when it is read by itself, so they must not be among these counts.

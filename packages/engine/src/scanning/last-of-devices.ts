@@ -19,9 +19,9 @@ import type { PackLasts } from "../sources/pack-lasts.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../sources/source.ts";
 import { type CapturedDevice, NO_ID } from "./device-queue.ts";
 import type { LoadedEntries, ScanTools } from "./file-layer.ts";
+import { HiddenPoints } from "./hidden-points.ts";
 import { latestFirst, passToTheEnd } from "./last-rows.ts";
 import { type PackView, PackViews } from "./pack-reader.ts";
-import { Selection } from "./selection.ts";
 import type { Steps } from "./source-pass.ts";
 
 /** A slice holds this much text. Further devices are skipped, and then reported one at a time. */
@@ -146,16 +146,15 @@ export function* searchLastPoints(
     searchMemory(search, files.length);
     return search;
   });
-  const pass = passToTheEnd(Selection.ofDevices(devices), request);
+  const pass = passToTheEnd(HiddenPoints.ofDevices(devices), request);
   const views = new PackViews(pass);
   for (const [version, layer] of latestFirst(files, tools)) {
     yield;
     const { maxTime } = layer;
     for (let at = 0; at < searches.length; at++) pass.isRead[at] = searches[at]?.needs(maxTime, version) ? 1 : 0;
     if (!pass.isRead.includes(1)) break;
-    const file = files[version] as DataFile;
     yield* layer.forEachEntry(pass, MAX_INDEX_BYTES, (entries) =>
-      searchEntries(searches, entries, views, file, version),
+      searchEntries(searches, entries, views, layer.file, version),
     );
   }
   // All listings of a device are searched again together, so that they are in one state.

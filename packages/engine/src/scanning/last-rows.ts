@@ -3,17 +3,19 @@
  * device's latest row, so only that row is read.
  */
 
-import { ERA_SPAN, hasBit, isBytesType, LazyBatch, MAX_TIME, type PackRows, pooledValues } from "@ringtide/tsfile";
+import { waitFor } from "@ringtide/common";
+import { ERA_SPAN, hasBit, isBytesType, LazyBatch, MAX_TIME, type Pack, pooledValues } from "@ringtide/tsfile";
+import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
+import { inLastRows, type LastOfMembers, type PackLasts } from "../sources/pack-lasts.ts";
 import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
+import { HiddenPoints, type Selected } from "./hidden-points.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
-import { forEachPack, type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
+import { type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
-import type { ScannedFile } from "./scanned-file.ts";
-import { Selection } from "./selection.ts";
 import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
 
 const ERA_TICKS = Number(ERA_SPAN);
@@ -29,13 +31,14 @@ export function* readLastRows(
   { rows, takesPartialRows = false }: LastVisitor,
   tools: ScanTools,
 ): Steps<Uint32Array> {
-  const selection = yield* Selection.ofRequest(replica, request);
+  const selected = yield* HiddenPoints.ofRequest(replica, request);
+  const { selection } = selected;
   // For a visitor of single points, the search by series bounds the memory of texts, and returns optional series.
   const needsSearch = selection.shapes.some(
     ({ series, types }) => types.some(isBytesType) || types.length < series.length,
   );
   if (selection.nextListing !== undefined || (needsSearch && rows === undefined)) return selection.requested;
-  const search = new LatestRows(selection, request, takesPartialRows);
+  const search = new LatestRows(selected, request, takesPartialRows);
   const files = latestFirst(replica.files(), tools);
   const memtables = [...replica.flushing(), replica.state.memtable];
   const memory = memtables.map((memtable, i) => search.searchMemory(memtable, files.length + i));
@@ -51,22 +54,21 @@ export function* readLastRows(
 }
 
 /** Returns the files with their versions, the one that ends latest first. Of those that end together, the newest is first. */
-export function latestFirst(files: readonly ScannedFile[], tools: ScanTools): (readonly [number, FileLayer])[] {
+export function latestFirst(files: readonly DataFile[], tools: ScanTools): (readonly [number, FileLayer<DataFile>])[] {
   const layers = files.map((file, version) => [version, new FileLayer(file, tools)] as const);
   return layers.reverse().sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
 }
 
 /** Returns a pass that ignores the end of the range, and reads no device yet. */
-export function passToTheEnd(selection: Selection, { devices, seriesOf, signal, range }: DevicesRequest): SourcePass {
+export function passToTheEnd(selected: Selected, { devices, seriesOf, signal, range }: DevicesRequest): SourcePass {
   const request = { devices, seriesOf, signal, range: { from: range.from, to: MAX_TIME } };
-  return new SourcePass(selection, request, new Uint8Array(selection.deviceIds.length));
+  return new SourcePass(selected, request, new Uint8Array(selected.selection.deviceIds.length));
 }
 
 /** The latest row of each device so far. A version is the position of a file, or a greater number for a memtable. */
 class LatestRows {
   readonly pass: SourcePass;
   readonly isLeft: Uint8Array;
-  readonly #selection: Selection;
   readonly #end: bigint;
   readonly #views: PackViews;
   readonly #eras: Int16Array;
@@ -79,11 +81,10 @@ class LatestRows {
   /** The earliest of the rows that the pass's devices had when they were chosen, rounded to a double. */
   #earliest = 0;
 
-  constructor(selection: Selection, request: DevicesRequest, takesPartialRows: boolean) {
-    const { length } = selection.deviceIds;
-    this.pass = passToTheEnd(selection, request);
+  constructor(selected: Selected, request: DevicesRequest, takesPartialRows: boolean) {
+    const { length } = selected.selection.deviceIds;
+    this.pass = passToTheEnd(selected, request);
     this.isLeft = new Uint8Array(length);
-    this.#selection = selection;
     this.#end = request.range.to;
     this.#views = new PackViews(this.pass);
     this.#eras = new Int16Array(length);
@@ -106,7 +107,7 @@ class LatestRows {
   }
 
   searchMemory(memtable: Memtable, version: number): Buffers {
-    return new Buffers(memtable, this.#selection, (at, facts) => {
+    return new Buffers(memtable, this.pass.selection, (at, facts) => {
       if (facts.mayRepeatTime) this.#needsAll[at] = 1;
       if (facts.hasBlocks) this.isLeft[at] = 1;
       else if (this.#offer(at, facts.era, facts.last, version)) this.#addresses[at] = facts.latest;
@@ -123,7 +124,7 @@ class LatestRows {
         this.#versions[at] === NO_VERSION
           ? Number.NEGATIVE_INFINITY
           : (this.#eras[at] as number) * ERA_TICKS + (this.#offsets[at] as number);
-      isRead[at] = latest <= end && this.isLeft[at] === 0 && this.#selection.deviceIds[at] !== 0 ? 1 : 0;
+      isRead[at] = latest <= end && this.isLeft[at] === 0 && this.pass.selection.deviceIds[at] !== 0 ? 1 : 0;
       if (isRead[at] === 1 && latest < earliest) earliest = latest;
     }
     this.#earliest = earliest;
@@ -163,10 +164,7 @@ class LatestRows {
       }
       const offset = this.#offsets[at] as number;
       const isExpired = offset < pass.lowOf(at);
-      if (
-        !isExpired &&
-        (offset > end || (this.#selection.hasDeletions && this.#mayBeDeleted(at, base + BigInt(offset))))
-      )
+      if (!isExpired && (offset > end || (pass.hidden.hasDeletions && this.#mayBeDeleted(at, base + BigInt(offset)))))
         isLeft[at] = 1;
       if (isExpired || isLeft[at] === 1) this.#versions[at] = NO_VERSION;
       else if (version !== recent) {
@@ -178,7 +176,7 @@ class LatestRows {
   }
 
   #mayBeDeleted(at: number, time: bigint): boolean {
-    return this.#selection.deletionsOf(at).some(({ from, to }) => from <= time && to >= time);
+    return this.pass.hidden.deletionsOf(at).some(({ from, to }) => from <= time && to >= time);
   }
 
   /** In the order of the buffers, the latest rows mostly follow each other in their pages. */
@@ -203,36 +201,33 @@ class LatestRows {
     return buffer;
   }
 
-  /** All these rows are in packs, which must be loaded whatever their size. */
-  readFile(layer: FileLayer, version: number): Steps {
+  /** All these rows are in packs, whose tables must be loaded whatever their size. */
+  readFile(layer: FileLayer<DataFile>, version: number): Steps {
     const { isRead } = this.pass;
     for (let at = 0; at < isRead.length; at++) isRead[at] = this.#versions[at] === version ? 1 : 0;
-    return layer.forEachEntry(this.pass, Number.POSITIVE_INFINITY, ({ packs }) =>
-      forEachPack(
-        layer.file,
-        packs,
-        (pack) => this.#views.of(pack),
-        (rows, views) => this.#readPack(layer, rows, views),
-      ),
-    );
+    return layer.forEachEntry(this.pass, Number.POSITIVE_INFINITY, ({ packs }) => this.#readPacks(layer.file, packs));
   }
 
-  *#readPack(layer: FileLayer, all: PackRows, views: readonly PackView[]): Steps {
-    for (const view of views) yield* this.#readView(layer, all, view);
+  *#readPacks(file: DataFile, packs: readonly Pack[]): Steps {
+    for (const pack of packs)
+      for (const view of this.#views.of(pack)) {
+        const columns = Array.from(new Set(view.columns)).filter((column) => column >= 0);
+        const cached = file.cachedLasts(pack);
+        const isCached = columns.every((column) => cached[column] !== undefined);
+        yield* this.#readView(file, pack, isCached ? cached : yield* waitFor(file.loadLasts(pack, columns)), view);
+      }
   }
 
-  *#readView({ file }: FileLayer, all: PackRows, view: PackView): Steps {
+  *#readView(file: DataFile, pack: Pack, ofMembers: PackLasts, view: PackView): Steps {
     const { pass } = this;
-    const { base, starts, lastTimes, types } = all.pack;
-    const { count, ids, from: members } = view.members;
-    const rows = new Uint32Array(count);
+    const { base, lastTimes, types } = pack;
+    const { count, ids, from: members } = view.members.finish();
     const offsets = new Float64Array(count);
-    for (let i = 0; i < count; i++) {
-      rows[i] = (starts[(members[i] as number) + 1] as number) - 1;
-      offsets[i] = lastTimes[members[i] as number] as number;
-    }
+    for (let i = 0; i < count; i++) offsets[i] = lastTimes[members[i] as number] as number;
     pass.runs.clear();
-    const lasts = new LazyBatch({ base, offsets }, types, (column) => all.take(column, rows));
+    const lasts = new LazyBatch({ base, offsets }, types, (column) =>
+      inLastRows(pack, ofMembers[column] as LastOfMembers, members),
+    );
     const { read } = new ViewColumns(file, view, lasts, (nth) => nth + 1, pooledValues);
     const columns = view.shape.types.map((_, series) => read(series));
     const partial = columns.filter(({ present }) => present !== undefined);

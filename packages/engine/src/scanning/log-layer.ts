@@ -1,83 +1,80 @@
 /* Reads the buffered rows of a memtable in the order of their arrival, for a scan of most of its devices. */
 
-import { ERA_SPAN, pooledValues, type RowFormat } from "@ringtide/tsfile";
+import {
+  type allocateValues,
+  type ColumnReader,
+  DataType,
+  ERA_SPAN,
+  isBytesType,
+  pooledValues,
+  type RowFormat,
+  type RowLayout,
+  storedType,
+} from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
 import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
-import { type RowList, readListed, type Stretch, takeListed } from "../memory/row-columns.ts";
+import { ListReader, type RowList, takeListed, UNLISTED } from "../memory/row-columns.ts";
 import type { Segment } from "../memory/row-log.ts";
 import {
   bodyOf,
+  columnInRun,
   formatNumberOf,
-  listedColumnOf,
-  listsIds,
+  formatOf,
   pageOf,
   previousOf,
-  seriesIdOf,
   startOf,
   startsRun,
 } from "../memory/row-pages.ts";
-import { NO_ID } from "./device-queue.ts";
+import { boundsIn } from "../memory/segment-bounds.ts";
+import type { Selected } from "./hidden-points.ts";
 import type { Selection, Shape } from "./selection.ts";
-import { type Layer, LazyScanBatch, type SourcePass, type Steps } from "./source-pass.ts";
+import { type Layer, LazyScanBatch, type RowBounds, type SourcePass, type Steps } from "./source-pass.ts";
 
-/** A batch ends at this many rows, values, or bytes of the pages that its rows are in. */
+/** A batch ends at this many rows, values, or bytes of the pages that its texts are in. */
 const BATCH_ROWS = 4096;
 const BATCH_VALUES = 128 * 1024;
 const BATCH_PAGE_BYTES = 1024 * 1024;
 /** Each row is a run, so all batches share these. */
 const RUN_STARTS = Uint32Array.from({ length: BATCH_ROWS + 1 }, (_, row) => row);
 const ERA_TICKS = Number(ERA_SPAN);
-/** How many groups of its format a row is compared with before it gets a new one. */
-const COMPARED_GROUPS = 4;
 
-/** The rows of a batch that have one page and one format, and the same series in the same columns. */
-interface RowGroup extends Stretch {
-  readonly series: Shape["series"];
-  readonly types: Shape["types"];
-  /** Its position among the groups of the batch. */
-  readonly number: number;
-  /** The previous group with this format and page. */
-  readonly previous: RowGroup | undefined;
-  /** The distance from the start of a row to its body. */
-  readonly body: number;
-  /** The number of series that its rows have. */
-  readonly found: number;
-  /** A row of this page and format belongs to it if it has this shape, and ids that are shifted alike. */
-  shape: number;
-  shift: number;
-  rows: number;
-}
-
-/** The numbers that `Buffers` has for each buffer. */
+/** The numbers that `Buffers` has for each buffer. The list is `Shape.list`, or `UNLISTED` if the device lacks a series. */
 const POSITION = 0;
-const SHAPE = 1;
-const SHIFT = 2;
-const ROW_ID = 3;
-const FIELDS = 4;
-const NO_SHAPE = -1;
+const LIST = 1;
+const FIELDS = 2;
+/** The start of the columns of a row that has none of the wanted series. */
+const NO_SERIES = -2;
 
 /** What a scan needs of each buffer of a memtable. Rows mostly arrive in the order of the buffers, and so is this table. */
 export class Buffers {
   readonly logged: LoggedRows;
   readonly count: number;
   readonly table: Int32Array;
+  /** See `RowList`. */
+  readonly columns: number[] = [];
+  readonly #lists: readonly Shape["series"][];
+  /** By list, the start of its columns in each layout. */
+  readonly #starts: (Map<RowLayout, number> | undefined)[];
+  /** By format: the list that was looked up last, plus 1, and the result. */
+  readonly #recent: Int32Array;
 
   /** Calls `visit` for each buffer of a selected device. The selection must be that of a whole request. */
   constructor({ buffers }: Memtable, selection: Selection, visit: (at: number, facts: BufferFacts) => void) {
     this.logged = buffers.logged();
     this.count = buffers.count;
     this.table = new Int32Array(FIELDS * buffers.count);
+    this.#lists = Array.from(selection.lists.keys());
+    this.#starts = this.#lists.map(() => undefined);
+    this.#recent = new Int32Array(2 * this.logged.formats.length);
+    const lists = selection.shapes.map(({ list, steps }) => (steps.every((step) => step >= 0) ? list : UNLISTED));
+    const only = lists.every((list) => list === lists[0]) ? lists[0] : undefined;
     const facts = new BufferFacts();
     for (let buffer = 0; buffer < this.count; buffer++) {
       buffers.describe(buffer, facts);
       const at = selection.positionOf(facts.deviceId);
       this.table[FIELDS * buffer + POSITION] = at;
       if (at < 0) continue;
-      const firstId = selection.firstIds[at] as number;
-      const isRegular = firstId !== NO_ID && facts.firstSeriesId !== NO_ID;
-      this.table[FIELDS * buffer + SHAPE] = isRegular ? (selection.shapeOf[at] as number) : NO_SHAPE;
-      this.table[FIELDS * buffer + SHIFT] = firstId - facts.firstSeriesId;
-      this.table[FIELDS * buffer + ROW_ID] = facts.firstSeriesId;
+      this.table[FIELDS * buffer + LIST] = only ?? (lists[selection.shapeOf[at] as number] as number);
       visit(at, facts);
     }
   }
@@ -86,191 +83,160 @@ export class Buffers {
   positionOf(buffer: number): number {
     return this.table[FIELDS * buffer + POSITION] as number;
   }
+
+  /**
+   * Returns where `columns` has those of a list in the rows of a format. Names are enough: dropping a series leaves a
+   * deletion, and the log is not read for a device that has one after its rows.
+   */
+  startOf(format: number, list: number): number {
+    if (list === UNLISTED) return UNLISTED;
+    const recent = this.#recent;
+    if (recent[2 * format] !== list + 1) {
+      const layout = this.logged.layouts[format];
+      recent[2 * format] = list + 1;
+      recent[2 * format + 1] = layout === undefined ? UNLISTED : this.#startIn(layout, list);
+    }
+    return recent[2 * format + 1] as number;
+  }
+
+  #startIn(layout: RowLayout, list: number): number {
+    this.#starts[list] ??= new Map();
+    const known = this.#starts[list].get(layout);
+    if (known !== undefined) return known;
+    const named = new Map(layout.measurements.map((name, column) => [name, column]));
+    const columns = (this.#lists[list] as Shape["series"]).map(({ measurement }) => named.get(measurement) ?? -1);
+    const start = columns.every((column) => column < 0) ? NO_SERIES : this.columns.length;
+    if (start !== NO_SERIES) for (const column of columns) this.columns.push(column);
+    this.#starts[list].set(layout, start);
+    return start;
+  }
 }
 
-/** For each row of a batch: the position of its device in the selection, its time, and its position in its page. */
-interface RowArrays {
-  readonly ids: Uint32Array;
-  readonly offsets: Float64Array;
-  readonly places: Uint16Array;
-}
-
-function rowArrays(length: number): RowArrays {
-  return { ids: new Uint32Array(length), offsets: new Float64Array(length), places: new Uint16Array(length) };
-}
-
-/** Collects buffered rows of one era, and returns them as a batch for each list of series, sorted by their groups. */
+/** Collects buffered rows of one era, and returns them as a batch for each list of series. */
 export class RowBatcher {
   readonly #pass: SourcePass;
-  readonly #logged: LoggedRows;
-  readonly #table: Int32Array;
-  readonly #added: RowArrays;
-  #sorted: RowArrays | undefined;
-  readonly #groupOf: Uint16Array;
-  #groups: RowGroup[] = [];
-  /** By the number of a format, its newest group. */
-  readonly #newest: (RowGroup | undefined)[];
-  readonly #columns: number[] = [];
+  readonly #buffers: Buffers;
+  /** For each row: the position of its device in the selection, its time, and its entries in a `RowList`. */
+  readonly #ids: Uint32Array;
+  readonly #offsets: Float64Array;
+  readonly #addresses: Float64Array;
+  readonly #starts: Int32Array;
+  /** For each row that is `UNLISTED`, the address of the row that names its series. */
+  readonly #runs: Float64Array;
+  readonly #hasTexts: boolean;
   #rows = 0;
   #era = 0;
+  #page: DataView | undefined;
   #pageBytes = 0;
   /** By device: the last row whose run was searched, and the first row of that run. */
   #searched: Float64Array | undefined;
 
-  constructor(pass: SourcePass, { logged, table }: Buffers) {
-    const width = pass.selection.shapes.reduce((most, { series }) => Math.max(most, series.length), 1);
-    const rows = logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
+  constructor(pass: SourcePass, buffers: Buffers) {
+    const lists = Array.from(pass.selection.lists.keys());
+    const width = lists.reduce((most, series) => Math.max(most, series.length), 1);
+    const rows = buffers.logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
     const maxRows = Math.min(BATCH_ROWS, rows, Math.ceil(BATCH_VALUES / width));
     this.#pass = pass;
-    this.#logged = logged;
-    this.#table = table;
-    this.#added = rowArrays(maxRows);
-    this.#groupOf = new Uint16Array(maxRows);
-    this.#newest = new Array<RowGroup | undefined>(logged.formats.length).fill(undefined);
+    this.#buffers = buffers;
+    this.#ids = new Uint32Array(maxRows);
+    this.#offsets = new Float64Array(maxRows);
+    this.#addresses = new Float64Array(maxRows);
+    this.#starts = new Int32Array(maxRows);
+    this.#runs = new Float64Array(maxRows);
+    this.#hasTexts = lists.some((series) => series.some(({ type }) => isBytesType(storedType(type))));
   }
 
   /** Rows of an era may be added only after it has returned true. `take` makes room. */
   hasRoomIn(era: number): boolean {
-    if (this.#groups.length === 0) this.#era = era;
-    const maxRows = this.#groupOf.length;
+    if (this.#rows === 0) this.#era = era;
     return (
-      this.#rows < maxRows && this.#groups.length < maxRows && era === this.#era && this.#pageBytes < BATCH_PAGE_BYTES
+      this.#rows === 0 || (this.#rows < this.#ids.length && era === this.#era && this.#pageBytes < BATCH_PAGE_BYTES)
     );
   }
 
   /** Adds the rows of a segment that the pass needs, until the batch is full. Returns the next row. */
   addLogged(segment: Segment, from: number, end: number): number {
-    const { page, address, buffers, places } = segment;
+    const { page, address, buffers, places, first } = segment;
     const pass = this.#pass;
     const { isRead, high, needsOnlyTimes } = pass;
-    const isCovered = pass.covers(segment.first, segment.last);
-    const table = this.#table;
-    const newest = this.#newest;
-    const { ids, offsets, places: taken } = this.#added;
-    const groupOf = this.#groupOf;
-    // Each row may need a group, even if it is left out.
-    const last = Math.min(end, from + groupOf.length - Math.max(this.#rows, this.#groups.length));
+    const { table, logged } = this.#buffers;
+    const isCovered = pass.covers(first, segment.last);
+    const hasOneTime = first === segment.last;
+    const ids = this.#ids;
+    const offsets = this.#offsets;
+    const addresses = this.#addresses;
+    const starts = this.#starts;
+    const last = Math.min(end, from + ids.length - this.#rows);
     let count = this.#rows;
     for (let row = from; row < last; row++) {
-      const buffer = (buffers[row] as number) | 0;
-      const at = table[FIELDS * buffer + POSITION] as number;
+      const fields = FIELDS * ((buffers[row] as number) | 0);
+      const at = table[fields + POSITION] as number;
       if (at < 0 || isRead[at] === 0) continue;
       const place = places[row] as number;
-      let group = newest[formatNumberOf(page, place)];
-      if (group === undefined || !isKnownToFit(group, page, table, buffer))
-        group = this.#findGroup(buffer, address + place);
-      if (group.found === 0 && !needsOnlyTimes) continue;
-      const offset = group.format.offsetAt(page, place + group.body);
+      const number = formatNumberOf(page, place);
+      const offset = hasOneTime ? first : offsetOf(logged.formats[number] as RowFormat, page, place);
       if (!isCovered && (offset < pass.lowOf(at) || offset > high)) continue;
-      group.rows++;
+      const start = needsOnlyTimes ? 0 : this.#buffers.startOf(number, table[fields + LIST] as number);
       ids[count] = at;
       offsets[count] = offset;
-      taken[count] = place;
-      groupOf[count++] = group.number;
+      addresses[count] = address + place;
+      starts[count] = start;
+      if (start >= 0 || this.#hasSeries(count, false)) count++;
     }
+    if (count > this.#rows) this.#notePage(page);
     this.#rows = count;
     return last;
   }
 
   /** Adds a row of a buffer, unless it has none of the device's series, or not all with `needsAll`. */
   add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
-    const page = pageOf(this.#logged.pages, address);
-    let group = this.#newest[formatNumberOf(page, startOf(address))];
-    if (group === undefined || !isKnownToFit(group, page, this.#table, buffer))
-      group = this.#findGroup(buffer, address);
-    if (group.found === 0 || (needsAll && group.found < group.columns.length)) return false;
-    const row = this.#rows++;
-    group.rows++;
-    this.#added.ids[row] = this.#table[FIELDS * buffer + POSITION] as number;
-    this.#added.offsets[row] = offset;
-    this.#added.places[row] = startOf(address);
-    this.#groupOf[row] = group.number;
+    const { table, logged } = this.#buffers;
+    const row = this.#rows;
+    const page = pageOf(logged.pages, address);
+    const start = this.#buffers.startOf(
+      formatNumberOf(page, startOf(address)),
+      table[FIELDS * buffer + LIST] as number,
+    );
+    this.#ids[row] = table[FIELDS * buffer + POSITION] as number;
+    this.#offsets[row] = offset;
+    this.#addresses[row] = address;
+    this.#starts[row] = start;
+    if ((start < 0 || needsAll) && !this.#hasSeries(row, needsAll)) return false;
+    this.#notePage(page);
+    this.#rows++;
     return true;
   }
 
-  /** Looks up the series of a row, and returns a group that has them in the same columns. */
-  #findGroup(buffer: number, address: number): RowGroup {
-    const table = this.#table;
-    const at = table[FIELDS * buffer + POSITION] as number;
-    const page = pageOf(this.#logged.pages, address);
-    const formatNumber = formatNumberOf(page, startOf(address));
-    const format = this.#logged.formats[formatNumber] as RowFormat;
-    const { series, types } = this.#pass.selection.shapeAt(at);
-    const width = this.#pass.needsOnlyTimes ? 0 : series.length;
-    const known = this.#newest[formatNumber];
-    const previous = known?.page === page ? known : undefined;
-    const rowId = (table[FIELDS * buffer + ROW_ID] as number) >>> 0;
-    const found =
-      width === 0 ? 0 : this.#findColumns(at, address, format.columns.length, rowId, width, previous?.columns);
-    let group = previous;
-    for (let compared = 1; group !== undefined && !(group.series === series && this.#hasColumns(group)); compared++)
-      group = compared < COMPARED_GROUPS ? group.previous : undefined;
-    if (group === undefined) {
-      const number = this.#groups.length;
-      if (format.texts.length > 0 && this.#groups[number - 1]?.page !== page) this.#pageBytes += page.byteLength;
-      const columns = this.#columns.slice(0, width);
-      const body = bodyOf(0, format);
-      group = {
-        page,
-        format,
-        body,
-        columns,
-        to: 0,
-        series,
-        types,
-        number,
-        previous,
-        found,
-        shape: 0,
-        shift: 0,
-        rows: 0,
-      };
-      this.#groups.push(group);
-      this.#newest[formatNumber] = group;
-    }
-    group.shape = table[FIELDS * buffer + SHAPE] as number;
-    group.shift = table[FIELDS * buffer + SHIFT] as number;
-    return group;
+  #notePage(page: DataView): void {
+    if (this.#hasTexts && page !== this.#page) this.#pageBytes += page.byteLength;
+    this.#page = page;
   }
 
-  #hasColumns({ columns }: RowGroup): boolean {
-    for (let i = 0; i < columns.length; i++) if (columns[i] !== this.#columns[i]) return false;
-    return true;
+  /** Whether a row has one of its device's series, or all. It prepares the row for `#search`. */
+  #hasSeries(row: number, needsAll: boolean): boolean {
+    const at = this.#ids[row] as number;
+    const start = this.#starts[row] as number;
+    if (start === NO_SERIES) return false;
+    if (start === UNLISTED) this.#runs[row] = this.#runOf(at, this.#addresses[row] as number);
+    const { length } = this.#pass.selection.shapeAt(at).series;
+    for (let series = 0; series < length; series++) {
+      const column = start === UNLISTED ? this.#search(row, series, series) : this.#buffers.columns[start + series];
+      if ((column === -1) === needsAll) return !needsAll;
+    }
+    return needsAll && length > 0;
   }
 
-  /** Fills `#columns` with the column that each of a device's series has in a row, or -1. Returns how many it has. */
-  #findColumns(
-    at: number,
-    address: number,
-    rowWidth: number,
-    rowId: number,
-    width: number,
-    guesses: readonly number[] | undefined,
-  ): number {
-    const ids = this.#pass.selection.seriesIdsOf(at, width);
-    const columns = this.#columns;
-    const run = rowId === NO_ID ? this.#runOf(at, address) : address;
-    const page = pageOf(this.#logged.pages, run);
-    const start = startOf(run);
-    const isListed = rowId === NO_ID && listsIds(page, start);
-    const firstId = rowId === NO_ID ? seriesIdOf(page, start, 0) : rowId;
-    let found = 0;
-    for (let i = 0, next = 0; i < width; i++) {
-      const id = ids[i] as number;
-      const guess = guesses !== undefined && i < guesses.length ? (guesses[i] as number) : next;
-      const column = isListed ? listedColumnOf(page, start, rowWidth, id, guess) : id - firstId;
-      const isFound = id !== NO_ID && column >= 0 && column < rowWidth;
-      columns[i] = isFound ? column | 0 : -1;
-      if (!isFound) continue;
-      found++;
-      next = column + 1;
-    }
-    return found;
-  }
+  readonly #search: RowList["search"] = (row, series, guess) => {
+    const { pages, formats } = this.#buffers.logged;
+    const run = this.#runs[row] as number;
+    const page = pageOf(pages, run);
+    const id = this.#pass.selection.seriesId(this.#ids[row] as number, series);
+    return columnInRun(page, startOf(run), formatOf(formats, page, startOf(run)).columns.length, id, guess);
+  };
 
   /** Only the first row of a run names its series. The search ends at the device's previous row, if that was searched. */
   #runOf(at: number, address: number): number {
-    const { pages } = this.#logged;
+    const { pages } = this.#buffers.logged;
     if (startsRun(pageOf(pages, address), startOf(address))) return address;
     this.#searched ??= new Float64Array(2 * this.#pass.isRead.length).fill(-1);
     const searched = this.#searched;
@@ -283,84 +249,81 @@ export class RowBatcher {
   }
 
   *take(): Steps {
-    const groups = this.#groups.filter(({ rows }) => rows > 0);
-    const lists = Array.from(Map.groupBy(groups, ({ series }) => series).values());
-    const arrays = this.#sort(lists);
-    let from = 0;
-    for (const own of lists) {
-      let rows = 0;
-      for (const group of own) {
-        rows += group.rows;
-        group.to = rows;
+    const { selection, needsOnlyTimes } = this.#pass;
+    const { logged, columns } = this.#buffers;
+    const count = this.#rows;
+    if (count === 0) return;
+    const ids = this.#ids.subarray(0, count);
+    const offsets = this.#offsets.subarray(0, count);
+    const list: RowList = {
+      pages: logged.pages,
+      formats: logged.formats,
+      addresses: this.#addresses.subarray(0, count),
+      starts: this.#starts.subarray(0, count),
+      columns,
+      search: this.#search,
+    };
+    if (needsOnlyTimes || selection.lists.size === 1) yield this.#batchOf(list, ids, offsets, this.#pass.beginSource());
+    else
+      for (const rows of rowsBySeries(selection, ids)) {
+        const allocate = this.#pass.beginSource();
+        const own = takeListed(list, rows, allocate);
+        const ownOffsets = allocate(DataType.DOUBLE, rows.length).values as Float64Array;
+        const ownIds = new Uint32Array(rows.length);
+        for (let i = 0; i < rows.length; i++) {
+          ownIds[i] = ids[rows[i] as number] as number;
+          ownOffsets[i] = offsets[rows[i] as number] as number;
+        }
+        yield this.#batchOf(own, ownIds, ownOffsets, allocate);
       }
-      yield this.#batchOf(own, arrays, from, from + rows);
-      from += rows;
-    }
-    this.#newest.fill(undefined);
-    this.#groups = [];
     this.#rows = 0;
+    this.#page = undefined;
     this.#pageBytes = 0;
   }
 
-  /** Returns the rows in the order of these groups. Those of a uniform fleet have it already. */
-  #sort(lists: readonly (readonly RowGroup[])[]): RowArrays {
-    const groupOf = this.#groupOf;
-    const count = this.#rows;
-    if (lists.length <= 1 && ascends(groupOf, count)) return this.#added;
-    const next = new Uint32Array(this.#groups.length);
-    let start = 0;
-    for (const own of lists)
-      for (const { number, rows } of own) {
-        next[number] = start;
-        start += rows;
+  #batchOf(list: RowList, ids: Uint32Array, offsets: Float64Array, allocate: typeof allocateValues): LazyScanBatch {
+    const { selection, needsOnlyTimes } = this.#pass;
+    const count = ids.length;
+    const types = needsOnlyTimes ? [] : selection.shapeAt(ids[0] as number).types;
+    let all: ListReader | undefined;
+    let taken: { readonly rows: Uint32Array; readonly reader: ListReader } | undefined;
+    const read: ColumnReader = (series, rows) => {
+      const type = types[series] as DataType;
+      if (rows === undefined) {
+        all ??= new ListReader(list, allocate);
+        return all.read(series, type, allocate);
       }
-    this.#sorted ??= rowArrays(groupOf.length);
-    const { ids, offsets, places } = this.#sorted;
-    const added = this.#added;
-    for (let row = 0; row < count; row++) {
-      const to = (next[groupOf[row] as number] as number)++;
-      ids[to] = added.ids[row] as number;
-      offsets[to] = added.offsets[row] as number;
-      places[to] = added.places[row] as number;
-    }
-    return this.#sorted;
-  }
-
-  #batchOf(
-    stretches: readonly RowGroup[],
-    { ids, offsets, places }: RowArrays,
-    from: number,
-    to: number,
-  ): LazyScanBatch {
-    const count = to - from;
-    const types = this.#pass.needsOnlyTimes ? [] : (stretches[0] as RowGroup).types;
-    const allocate = this.#pass.beginSource();
-    const all: RowList = { stretches, places: places.subarray(from, to) };
-    let taken: { readonly rows: Uint32Array; readonly list: RowList } | undefined;
-    const read = (series: number, rows?: Uint32Array) => {
-      const type = types[series] as (typeof types)[number];
-      if (rows === undefined) return readListed(all, series, type, allocate);
-      if (taken?.rows !== rows) taken = { rows, list: takeListed(all, rows) };
-      return readListed(taken.list, series, type, pooledValues);
+      if (taken?.rows !== rows) taken = { rows, reader: new ListReader(takeListed(list, rows, allocate), allocate) };
+      return taken.reader.read(series, type, pooledValues);
     };
-    const times = { base: BigInt(this.#era) * ERA_SPAN, offsets: offsets.subarray(from, to) };
-    return new LazyScanBatch(times, types, read, {
-      count,
-      ids: ids.subarray(from, to),
-      from: RUN_STARTS.subarray(0, count),
-      to: RUN_STARTS.subarray(1, count + 1),
-    });
+    const runs = { count, ids, from: RUN_STARTS.subarray(0, count), to: RUN_STARTS.subarray(1, count + 1) };
+    return new LazyScanBatch({ base: BigInt(this.#era) * ERA_SPAN, offsets }, types, read, runs);
   }
 }
 
-function isKnownToFit({ page, shape, shift }: RowGroup, rowPage: DataView, table: Int32Array, buffer: number): boolean {
-  const fields = FIELDS * buffer;
-  return page === rowPage && shape === table[fields + SHAPE] && shift === table[fields + SHIFT] && shape !== NO_SHAPE;
+function offsetOf(format: RowFormat, page: DataView, at: number): number {
+  return format.offsetAt(page, bodyOf(at, format));
 }
 
-function ascends(numbers: Uint16Array, count: number): boolean {
-  for (let i = 1; i < count; i++) if ((numbers[i] as number) < (numbers[i - 1] as number)) return false;
-  return true;
+/** Divides rows by the list of series of their devices, which are at these positions. */
+function rowsBySeries(selection: Selection, ids: Uint32Array): Uint32Array[] {
+  const counts = new Uint32Array(selection.lists.size);
+  const used: number[] = [];
+  for (let row = 0; row < ids.length; row++) {
+    const { list } = selection.shapeAt(ids[row] as number);
+    if ((counts[list] as number)++ === 0) used.push(list);
+  }
+  const order = new Uint32Array(ids.length);
+  let end = 0;
+  const parts = used.map((list) => {
+    const start = end;
+    end += counts[list] as number;
+    counts[list] = start;
+    return order.subarray(start, end);
+  });
+  for (let row = 0; row < ids.length; row++)
+    order[(counts[selection.shapeAt(ids[row] as number).list] as number)++] = row;
+  return parts;
 }
 
 /** The buffered rows that a memtable had when the layer was created. */
@@ -376,7 +339,7 @@ export class LogLayer implements Layer {
    * The memtable must have rows, and older layers must end by `olderEnd`. Sets `isLeft` to 1 for the devices that the log
    * cannot serve: those with blocks, with a repeated time, or with a deletion that came after their rows.
    */
-  constructor(memtable: Memtable, selection: Selection, olderEnd: bigint, isLeft: Uint8Array) {
+  constructor(memtable: Memtable, { selection, hidden }: Selected, olderEnd: bigint, isLeft: Uint8Array) {
     const stamps = new Uint32Array(isLeft.length);
     // Rounding times to doubles keeps their order, so a row that is not after the end never seems to be.
     const end = Number(olderEnd);
@@ -385,7 +348,7 @@ export class LogLayer implements Layer {
     this.maxTime = memtable.maxTime as bigint;
     this.#stamps = stamps;
     this.#buffers = new Buffers(memtable, selection, (at, facts) => {
-      const isDeletedFrom = selection.hasDeletions && (selection.deletionsOf(at).at(-1)?.index ?? 0) > facts.index;
+      const isDeletedFrom = hidden.hasDeletions && (hidden.deletionsOf(at).at(-1)?.index ?? 0) > facts.index;
       if (facts.hasBlocks || facts.mayRepeatTime || isDeletedFrom) isLeft[at] = 1;
       const base = facts.era * ERA_TICKS;
       // Once a buffer has a row after the older layers, only a late row can overlap them.
@@ -399,19 +362,23 @@ export class LogLayer implements Layer {
   }
 
   *read(pass: SourcePass): Steps {
-    const { segments, lastRows } = this.#buffers.logged;
+    const { logged } = this.#buffers;
+    const { segments, lastRows } = logged;
     const { from, to } = pass.request.range;
     const batcher = new RowBatcher(pass, this.#buffers);
     for (const segment of segments) {
+      yield;
       const base = BigInt(segment.era) * ERA_SPAN;
       if (base + BigInt(segment.first) > to || base + BigInt(segment.last) < from) continue;
+      const { first, last } = segment;
+      const statisticsOf: RowBounds["statisticsOf"] = (series) => boundsIn(logged, segment, series);
+      if (!pass.needsAnyRows({ base, first, last, statisticsOf })) continue;
       const end = segment === segments.at(-1) ? lastRows : segment.rows;
       for (let row = 0; row < end; ) {
         while (!batcher.hasRoomIn(segment.era)) yield* batcher.take();
         pass.moveTo(base);
         row = batcher.addLogged(segment, row, end);
       }
-      yield;
     }
     yield* batcher.take();
   }

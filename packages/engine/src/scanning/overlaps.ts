@@ -6,6 +6,7 @@
 import { lowerBound, MAX_TIME } from "@ringtide/tsfile";
 import type { TimeRange } from "../reads.ts";
 import type { ScanBatch, ScanRequest } from "../scans.ts";
+import { HiddenPoints } from "./hidden-points.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import type { Selection } from "./selection.ts";
 import { isOutput, type Layer, SourcePass, type Steps } from "./source-pass.ts";
@@ -188,7 +189,9 @@ class Probe {
 
   *#read(layers: readonly Layer[], isRead: Uint8Array, range: TimeRange, use: (batch: ScanBatch) => void): Steps {
     const { devices, seriesOf, signal } = this.#request;
-    const pass = new SourcePass(this.#selection, { devices, seriesOf, signal, range }, isRead, true);
+    // The result is cached, so it must not depend on TTLs and deletions.
+    const selected = { selection: this.#selection, hidden: new HiddenPoints() };
+    const pass = new SourcePass(selected, { devices, seriesOf, signal, range }, isRead, true);
     for (const step of pass.read(layers)) {
       if (isOutput(step)) use(step as ScanBatch);
       yield isOutput(step) ? undefined : step;

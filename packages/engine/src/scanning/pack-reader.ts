@@ -2,14 +2,14 @@
 
 import { forEachConcurrently } from "@ringtide/common";
 import {
+  bitsOfRows,
   type Column,
   type ColumnReader,
-  clearBit,
   columnAs,
-  DataType,
+  type DataType,
   EMPTY_STATISTICS,
   emptyColumn,
-  hasBit,
+  fullPresence,
   joinStatistics,
   LazyBatch,
   MAX_BLOCK_ROWS,
@@ -17,13 +17,11 @@ import {
   type Pack,
   type PackRows,
   pooledValues,
-  presenceBytes,
-  rowNumbers,
+  sliceBits,
+  spliceColumns,
   statisticsAs,
   storedType,
-  takeFromColumns,
 } from "@ringtide/tsfile";
-import type { StatisticsOf } from "../reads.ts";
 import type { ScannedSeries } from "../scans.ts";
 import { emptyColumns } from "../sources/source.ts";
 import { NO_ID } from "./device-queue.ts";
@@ -31,7 +29,7 @@ import { CONCURRENT_READS } from "./range-reads.ts";
 import { RunList } from "./run-collector.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import type { Selection, Shape } from "./selection.ts";
-import { LazyScanBatch, type SourcePass, type SourceRows, type Steps } from "./source-pass.ts";
+import { LazyScanBatch, type RowBounds, type SourcePass, type SourceRows, type Steps } from "./source-pass.ts";
 
 /** The bodies that are read at a time. */
 const BODY_BYTES = 1024 * 1024;
@@ -76,15 +74,12 @@ export class PackView {
     const { columns } = this;
     const width = this.shape.series.length;
     const start = columns.length;
-    const ids = selection.seriesIdsOf(at, width);
+    pack.findColumns(member, selection.seriesIdsOf(at, width), width, FOUND_COLUMNS);
     let isSame = start > 0;
     let isEmpty = true;
     for (let i = 0; i < width; i++) {
-      const before = start > 0 ? (columns[start - width + i] as number) : i;
-      const column = pack.columnOf(member, ids[i] as number, Math.max(0, before));
-      isSame &&= column === before;
-      isEmpty &&= column < 0;
-      FOUND_COLUMNS[i] = column;
+      isSame &&= FOUND_COLUMNS[i] === columns[start - width + i];
+      isEmpty &&= FOUND_COLUMNS[i] === -1;
     }
     if (isEmpty) return -1;
     if (isSame) return start - width;
@@ -93,8 +88,24 @@ export class PackView {
   }
 }
 
-/** `addColumns` does not pause, so all scans of a thread share this. */
+/* The search for members does not pause, so all scans of a thread share these. */
 const FOUND_COLUMNS: number[] = [];
+const POSITIONS = new Int32Array(MAX_BLOCK_ROWS);
+const FIRST_IDS = new Uint32Array(MAX_BLOCK_ROWS);
+const SHAPES = new Int32Array(MAX_BLOCK_ROWS);
+
+/** A pack has its devices in another order than the selection. Only in short loops do the cache misses overlap. */
+function lookUpMembers(selection: Selection, { members, deviceIds }: Pack): void {
+  const { firstIds, shapeOf } = selection;
+  for (let member = 0; member < members; member++)
+    POSITIONS[member] = selection.positionOf(deviceIds[member] as number);
+  for (let member = 0; member < members; member++) {
+    const at = POSITIONS[member] as number;
+    if (at < 0) continue;
+    FIRST_IDS[member] = firstIds[at] as number;
+    SHAPES[member] = shapeOf[at] as number;
+  }
+}
 
 /** Finds the members of packs that a pass needs. */
 export class PackViews {
@@ -116,22 +127,23 @@ export class PackViews {
   #findMembers(pack: Pack, views: PackView[]): void {
     const pass = this.#pass;
     const { selection, isRead, needsOnlyTimes } = pass;
-    const { shapeOf, firstIds, nextListing } = selection;
-    const { deviceIds, firstTimes, lastTimes, firstSeriesIds } = pack;
+    const { nextListing } = selection;
+    const { firstTimes, lastTimes, firstSeriesIds } = pack;
     const isCovered = pass.covers(pack.firstTime, pack.lastTime);
     const bySeries = new Map<Shape["series"], PackView>();
+    lookUpMembers(selection, pack);
     let view: PackView | undefined;
     // A member with the previous one's shape has the same columns, if its ids are shifted alike.
     let shape = -1;
     let shift = 0;
     let start = 0;
     for (let member = 0; member < pack.members; member++)
-      for (let at = selection.positionOf(deviceIds[member] as number); at >= 0; at = nextListing?.[at] ?? -1) {
+      for (let at = POSITIONS[member] as number; at >= 0; at = nextListing?.[at] ?? -1) {
         if (isRead[at] === 0) continue;
         if (!isCovered && !pass.overlaps(at, firstTimes[member] as number, lastTimes[member] as number)) continue;
-        const isRegular = firstSeriesIds !== undefined && firstIds[at] !== NO_ID && nextListing === undefined;
-        const ownShift = isRegular ? ((firstIds[at] as number) - (firstSeriesIds[member] as number)) | 0 : 0;
-        if (view === undefined || !isRegular || shapeOf[at] !== shape || ownShift !== shift) {
+        const isRegular = firstSeriesIds !== undefined && FIRST_IDS[member] !== NO_ID && nextListing === undefined;
+        const ownShift = isRegular ? ((FIRST_IDS[member] as number) - (firstSeriesIds[member] as number)) | 0 : 0;
+        if (view === undefined || !isRegular || SHAPES[member] !== shape || ownShift !== shift) {
           const own = selection.shapeAt(at);
           if (view?.shape.series !== own.series) view = bySeries.get(own.series);
           // A request may list a device twice, but the runs of a batch must not overlap.
@@ -140,7 +152,7 @@ export class PackViews {
             bySeries.set(own.series, view);
           }
           start = needsOnlyTimes ? 0 : view.addColumns(pack, member, selection, at);
-          shape = isRegular ? (shapeOf[at] as number) : -1;
+          shape = isRegular ? (SHAPES[member] as number) : -1;
           shift = ownShift;
         }
         if (start >= 0) view.members.add(at, member, start);
@@ -156,15 +168,11 @@ export class PackViews {
   }
 }
 
-/** Calls `read` for each pack for which `viewsOf` returns views. A pack that is not cached is loaded with the next needed ones. */
-export function* forEachPack(
-  file: ScannedFile,
-  packs: readonly Pack[],
-  viewsOf: (pack: Pack, isAhead: boolean) => readonly PackView[],
-  read: (rows: PackRows, views: readonly PackView[]) => Steps,
-): Steps {
+/** A pack that is not cached is loaded with the next needed ones. */
+export function* readPacks(pass: SourcePass, finder: PackViews, file: ScannedFile, packs: readonly Pack[]): Steps {
   const loaded = new Map<Pack, PackRows>();
   const rowsOf = (pack: Pack) => loaded.get(pack) ?? file.withCachedRows(pack, (rows) => rows);
+  const viewsOf = (pack: Pack, isAhead: boolean) => neededViews(pass, finder, pack, isAhead ? undefined : file);
   for (const [i, pack] of packs.entries()) {
     let views = viewsOf(pack, false);
     if (views.length > 0 && rowsOf(pack) === undefined) {
@@ -180,37 +188,36 @@ export function* forEachPack(
       );
       views = viewsOf(pack, true);
     }
-    if (views.length > 0) yield* read(rowsOf(pack) as PackRows, views);
+    if (views.length > 0) yield* readPack(pass, file, rowsOf(pack) as PackRows, views);
     yield;
   }
 }
 
-export function readPacks(pass: SourcePass, finder: PackViews, file: ScannedFile, packs: readonly Pack[]): Steps {
-  const viewsOf = (pack: Pack, isAhead: boolean) =>
-    finder.of(pack).filter((view) => {
-      const isNeeded = mayChangeResult(pass, pack, view);
-      if (!isAhead && pass.request.blocks !== undefined)
-        for (const [nth, member] of view.members.finish().from.entries())
-          pass.countBlock(file, view.foundColumns(nth).length, pack.rowsOf(member), isNeeded);
-      return isNeeded;
-    });
-  return forEachPack(file, packs, viewsOf, (rows, views) => readPack(pass, file, rows, views));
+/** With `file`, it counts the members as blocks of that. */
+function neededViews(pass: SourcePass, finder: PackViews, pack: Pack, file: ScannedFile | undefined): PackView[] {
+  const countsBlocks = pass.request.blocks !== undefined;
+  if (!countsBlocks && !pass.needsAnyRows(boundsOf(pack, ({ type }) => pack.boundsAs(type)))) return [];
+  return finder.of(pack).filter((view) => {
+    const isNeeded = pass.needsRows(view.members.ids[0] as number, boundsOfView(pack, view));
+    if (file !== undefined && countsBlocks)
+      for (const [nth, member] of view.members.finish().from.entries())
+        pass.countBlock(file, view.foundColumns(nth).length, pack.rowsOf(member), isNeeded);
+    return isNeeded;
+  });
 }
 
-/** Asks the request with the bounds of the pack, which are those of all its members together. */
-function mayChangeResult({ request, selection }: SourcePass, pack: Pack, view: PackView): boolean {
-  const { needsBlock, needsPack } = request;
-  if (needsBlock === undefined && needsPack === undefined) return true;
-  const statisticsOf: StatisticsOf = (series) => {
-    const { type } = view.shape.series[series] as ScannedSeries;
+function boundsOf({ base, firstTime, lastTime }: Pack, statisticsOf: RowBounds["statisticsOf"]): RowBounds {
+  return { base, first: firstTime, last: lastTime, statisticsOf };
+}
+
+/** The statistics of a pack's column are those of all its members together. */
+function boundsOfView(pack: Pack, view: PackView): RowBounds {
+  return boundsOf(pack, ({ type }, series) => {
     let bounds = EMPTY_STATISTICS;
     for (const column of view.columnsOf(series))
       if (column >= 0) bounds = joinStatistics(bounds, statisticsAs(pack.header.statistics(column + 1), type));
     return bounds;
-  };
-  const device = selection.requested[view.members.ids[0] as number] as number;
-  if (needsBlock?.(device, statisticsOf) === false) return false;
-  return needsPack?.(device, statisticsOf, pack.base, pack.firstTime, pack.lastTime) !== false;
+  });
 }
 
 /** Reads the series of a view from some rows of its pack. */
@@ -218,10 +225,11 @@ export class ViewColumns {
   readonly #file: ScannedFile;
   readonly #view: PackView;
   readonly #decoded: LazyBatch;
+  readonly #endOf: (nth: number) => number;
   readonly #allocate: typeof pooledValues;
   readonly #emptyOf: ReturnType<typeof emptyColumns>;
-  /** Unless the view is uniform: for each row, where its list of columns starts. */
-  readonly #starts: Uint32Array | undefined;
+  /** The columns of the pack for the rows that were asked for last, by their number plus 1. */
+  #taken: { readonly rows: Uint32Array | undefined; readonly columns: Column[] } | undefined;
 
   /** `decoded` has the columns of the pack. `endOf` returns the row in it after those of the view's nth member. */
   constructor(
@@ -234,25 +242,40 @@ export class ViewColumns {
     this.#file = file;
     this.#view = view;
     this.#decoded = decoded;
+    this.#endOf = endOf;
     this.#allocate = allocate;
     this.#emptyOf = emptyColumns(decoded.rows);
-    if (view.isUniform) return;
-    const starts = allocate(DataType.INT32, decoded.rows).values as Int32Array;
-    for (let nth = 0, row = 0; nth < view.members.count; nth++)
-      for (const end = endOf(nth); row < end; row++) starts[row] = view.members.to[nth] as number;
-    this.#starts = new Uint32Array(starts.buffer, starts.byteOffset, starts.length);
   }
 
   readonly read: ColumnReader = (series, rows) => {
-    const type = storedType((this.#view.shape.series[series] as ScannedSeries).type);
-    const columns = this.#view.columnsOf(series);
-    if (columns.length === 1) return this.#column(columns[0] as number, type, rows);
-    const sources = new Array<Column | undefined>(this.#decoded.types.length + 1).fill(undefined);
-    for (const column of columns) sources[column + 1] = this.#column(column, type, undefined);
-    const taken = rows ?? ALL_ROWS.subarray(0, this.#decoded.rows);
-    findSources(this.#view.columns, series, this.#starts as Uint32Array, taken);
-    return takeFromColumns(type, sources, SOURCES, taken, rows === undefined ? this.#allocate : pooledValues);
+    const { shape, columns, members, isUniform } = this.#view;
+    const type = storedType((shape.series[series] as ScannedSeries).type);
+    if (isUniform || rows?.length === 0) return this.#column(columns[series] as number, type, rows);
+    const length = rows?.length ?? this.#decoded.rows;
+    const sources: Column[] = [];
+    const ends: number[] = [];
+    for (let nth = 0, end = 0, previous = -2; end < length; nth++) {
+      const from = end;
+      if (nth === members.count - 1) end = length;
+      else if (rows === undefined) end = this.#endOf(nth);
+      else for (const endRow = this.#endOf(nth); end < length && (rows[end] as number) < endRow; ) end++;
+      if (end === from) continue;
+      const column = columns[(members.to[nth] as number) + series] as number;
+      if (column !== previous) sources.push(this.#sharedColumn(column, type, rows));
+      ends[sources.length - 1] = end;
+      previous = column;
+    }
+    const allocate = rows === undefined ? this.#allocate : pooledValues;
+    return sources.length === 1 ? (sources[0] as Column) : spliceColumns(sources, ends, allocate);
   };
+
+  /** Several series may be in one column of the pack, and it is decoded once. */
+  #sharedColumn(column: number, type: DataType, rows: Uint32Array | undefined): Column {
+    if (this.#taken === undefined || this.#taken.rows !== rows) this.#taken = { rows, columns: [] };
+    const { columns } = this.#taken;
+    if (columns[column + 1]?.type !== type) columns[column + 1] = this.#column(column, type, rows);
+    return columns[column + 1] as Column;
+  }
 
   #column(column: number, type: DataType, rows: Uint32Array | undefined): Column {
     if (column < 0) return rows === undefined ? this.#emptyOf(type) : emptyColumn(type, rows.length);
@@ -262,15 +285,6 @@ export class ViewColumns {
       throw this.#file.failureOf(error);
     }
   }
-}
-
-const ALL_ROWS = rowNumbers(0, MAX_BLOCK_ROWS);
-/** `ViewColumns.read` does not pause, so all scans of a thread share this. */
-const SOURCES = new Uint16Array(MAX_BLOCK_ROWS);
-
-function findSources(columns: readonly number[], series: number, starts: Uint32Array, rows: Uint32Array): void {
-  for (let i = 0; i < rows.length; i++)
-    SOURCES[i] = (columns[(starts[rows[i] as number] as number) + series] as number) + 1;
 }
 
 /** The views share the decoded columns. */
@@ -292,19 +306,20 @@ function* readPack(pass: SourcePass, file: ScannedFile, all: PackRows, views: re
       ? all.decodeRows(column, from, to, allocate)
       : all.take(column, from === 0 ? rows : rows.map((row) => from + row)),
   );
-  for (const view of views) yield* readView(pass, file, pack, view, decoded, from, allocate);
+  for (const view of views) yield* readView(pass, file, all, view, decoded, from, allocate);
 }
 
 /** `decoded` has the pack's rows from `firstRow` on. */
 function* readView(
   pass: SourcePass,
   file: ScannedFile,
-  pack: Pack,
+  all: PackRows,
   view: PackView,
   decoded: LazyBatch,
   firstRow: number,
   allocate: typeof pooledValues,
 ): Steps {
+  const { pack } = all;
   const { shape, members } = view;
   const { times } = decoded;
   const endOf = (nth: number) => (pack.starts[(members.from[nth] as number) + 1] as number) - firstRow;
@@ -317,7 +332,9 @@ function* readView(
   const source: SourceRows = {
     index: file.record.index,
     times,
-    filled: pass.needsOnlyTimes ? undefined : filledRowsOf(pack, view, decoded, firstRow, file),
+    filled: pass.needsOnlyTimes
+      ? undefined
+      : sliceBits(filledRowsOf(file, all, view), firstRow, firstRow + decoded.rows),
     all: () => {
       whole ??= new LazyBatch(
         times,
@@ -343,35 +360,34 @@ function* readView(
 }
 
 /** The rows in which a member has a value for one of its series. Undefined if all have one. */
-function filledRowsOf(
-  pack: Pack,
-  { shape, columns, members }: PackView,
-  decoded: LazyBatch,
-  firstRow: number,
-  file: ScannedFile,
-): Uint8Array | undefined {
+function filledRowsOf(file: ScannedFile, all: PackRows, { shape, columns, members }: PackView): Uint8Array | undefined {
+  const { pack } = all;
+  const { rows } = pack.header;
   const width = shape.series.length;
-  const isFull = (column: number) => column >= 0 && pack.count(column) === pack.header.rows;
-  if (columns.length === width && columns.some(isFull)) return undefined;
-  const bits: (Uint8Array | undefined)[] = [];
+  if (columns.length === width && columns.some((column) => column >= 0 && pack.count(column) === rows))
+    return undefined;
+  const maps: (Uint8Array | undefined)[] = pack.types.map(() => undefined);
+  let filled: Uint8Array | undefined;
   try {
-    for (const column of new Set(columns))
-      if (column >= 0 && !isFull(column)) bits[column] = decoded.column(column).present;
+    for (let nth = 0; nth < members.count; nth++) {
+      const from = pack.starts[members.from[nth] as number] as number;
+      const to = pack.starts[(members.from[nth] as number) + 1] as number;
+      const start = members.to[nth] as number;
+      for (let byte = from >>> 3; byte << 3 < to; byte++) {
+        let empty = bitsOfRows(byte, from, to);
+        for (let at = start; at < start + width && empty !== 0; at++) {
+          const column = columns[at] as number;
+          if (column < 0) continue;
+          maps[column] ??= all.presence(column) ?? fullPresence(rows);
+          empty &= ~(maps[column][byte] as number);
+        }
+        if (empty === 0) continue;
+        filled ??= fullPresence(rows);
+        (filled[byte] as number) &= ~empty;
+      }
+    }
   } catch (error) {
     throw file.failureOf(error);
-  }
-  let filled: Uint8Array | undefined;
-  for (let nth = 0; nth < members.count; nth++) {
-    const member = members.from[nth] as number;
-    const start = members.to[nth] as number;
-    const end = (pack.starts[member + 1] as number) - firstRow;
-    for (let row = (pack.starts[member] as number) - firstRow; row < end; row++) {
-      let at = start;
-      while (at < start + width && ((columns[at] as number) < 0 || !hasBit(bits[columns[at] as number], row))) at++;
-      if (at < start + width) continue;
-      filled ??= new Uint8Array(presenceBytes(decoded.rows)).fill(0xff);
-      clearBit(filled, row);
-    }
   }
   return filled;
 }

@@ -1,22 +1,16 @@
 /* The devices of a scan as flat arrays, so that a loop over a pack or over buffered rows touches no object of a device. */
 
 import { withRoom } from "@ringtide/common";
-import { type DataType, MIN_TIME, storedType } from "@ringtide/tsfile";
+import { type DataType, storedType } from "@ringtide/tsfile";
 import type { DevicesRequest, ScannedSeries } from "../scans.ts";
-import type { Deletion } from "../sources/source.ts";
-import {
-  CapturedDevice,
-  NO_ID,
-  type ReadableReplica,
-  requiredOf,
-  SeriesFinder,
-  seriesIdAt,
-  storedTimesOf,
-} from "./device-queue.ts";
+import type { Schema } from "../schema/schema.ts";
+import { type CapturedDevice, NO_ID, requiredOf, SeriesFinder, seriesIdAt } from "./device-queue.ts";
 
 /** Devices with the same list of series, whose ids are equally far from each device's first one. */
 export interface Shape {
   readonly series: readonly ScannedSeries[];
+  /** The number of that list in the selection. */
+  readonly list: number;
   /** The stored types of the series that are not optional. */
   readonly types: readonly DataType[];
   /** The distance of each series' id, or −Infinity for one that the devices lack. */
@@ -25,31 +19,35 @@ export interface Shape {
 
 /** Ids are never reused, so they may be sparse. An array by id may be this many times as long as the selection. */
 const MAX_ID_SPREAD = 64;
-const DEVICES_PER_STEP = 4096;
-const NO_DELETIONS: readonly Deletion[] = [];
+export const DEVICES_PER_STEP = 4096;
+/** A selection is not kept if it lists more ids for each device than this. */
+const MAX_KEPT_IDS = 16;
 const NO_IDS = new Uint32Array(0);
 
 let seriesIds = NO_IDS;
 
-/** The state of some devices at one moment, apart from their rows. Its arrays are indexed by a device's position in it. */
+/** A caller that repeats a query passes the same array of ids. An entry lives as long as the caller keeps that. */
+const KEPT = new WeakMap<Uint32Array, { readonly selection: Selection; version: symbol }>();
+
+/** The series that some devices have at one moment. Its arrays are indexed by a device's position in it. */
 export class Selection {
   readonly deviceIds: Uint32Array;
   /** The position of each device in the request. */
   readonly requested: Uint32Array;
+  /** Numbers the distinct lists of series. */
+  readonly lists = new Map<Shape["series"], number>();
+  /** The position of a device with each list. */
+  readonly examples: number[] = [];
   readonly shapes: Shape[] = [];
   readonly shapeOf: Uint32Array;
   /** The id to which the steps of the shape are added, or 0 if they do not give the device's ids. */
   readonly firstIds: Uint32Array;
-  /** The times before which points have expired, and for each device the position of its own. */
-  readonly floors: bigint[] = [MIN_TIME];
-  readonly floorOf: Uint32Array;
   /** If a request lists a device again, the next position with the same device, or -1. */
   nextListing: Int32Array | undefined;
   /** The series ids of the other devices, and where those of each begin. */
   #listedIds: Uint32Array = NO_IDS;
   #listedCount = 0;
   readonly #listStarts: Uint32Array;
-  readonly #deletions = new Map<number, readonly Deletion[]>();
   /** The first position of each device, plus 1: by its id minus `#minId`, or in the map if the ids are sparse. */
   readonly #dense: Uint32Array;
   readonly #sparse: Map<number, number> | undefined;
@@ -57,13 +55,12 @@ export class Selection {
 
   private constructor(deviceIds: Uint32Array) {
     const { length } = deviceIds;
-    const numbers = new Uint32Array(5 * length);
+    const numbers = new Uint32Array(4 * length);
     this.deviceIds = deviceIds;
     this.requested = numbers.subarray(0, length);
     this.shapeOf = numbers.subarray(length, 2 * length);
     this.firstIds = numbers.subarray(2 * length, 3 * length);
-    this.floorOf = numbers.subarray(3 * length, 4 * length);
-    this.#listStarts = numbers.subarray(4 * length);
+    this.#listStarts = numbers.subarray(3 * length);
     const { min, max } = rangeOfIds(deviceIds);
     this.#minId = min;
     this.#sparse = max - min < MAX_ID_SPREAD * length ? undefined : new Map();
@@ -86,47 +83,59 @@ export class Selection {
     }
   }
 
-  /**
-   * Selects all devices of a request, and may pause meanwhile. The result is the state at its return, so the caller must
-   * take the files and memtables in the same step.
-   */
-  static *ofRequest(replica: ReadableReplica, request: DevicesRequest): Generator<undefined, Selection> {
-    const { schema, deletions } = replica.state;
+  /** It may pause. The result is the state at its return. */
+  static *of(schema: Schema, ids: Uint32Array, seriesOf: DevicesRequest["seriesOf"]): Generator<undefined, Selection> {
+    const kept = KEPT.get(ids);
+    const isAlike = kept !== undefined && (yield* kept.selection.#hasSeries(seriesOf));
+    if (isAlike && kept.selection.#changedSince(schema, kept.version)?.length === 0) {
+      kept.version = schema.version;
+      return kept.selection;
+    }
     const { version } = schema;
-    const selection = new Selection(schema.idsOf(request.devices));
-    const { length } = selection.deviceIds;
+    const selection = new Selection(ids);
     const finder = new SeriesFinder(schema);
     const numbers = new Map<readonly number[], number>();
-    const hasFloors = hidesRows(replica, request);
-    for (let from = 0; from < length; from += DEVICES_PER_STEP) {
+    const lookUp = (from: number, to: number): void => selection.#lookUp(schema, seriesOf, finder, numbers, from, to);
+    for (let from = 0; from < ids.length; from += DEVICES_PER_STEP) {
       if (from > 0) yield;
-      const to = Math.min(length, from + DEVICES_PER_STEP);
-      selection.#lookUp(replica, request, finder, numbers, from, to);
-      if (hasFloors) selection.#findFloors(replica, request, from, to);
+      lookUp(from, Math.min(ids.length, from + DEVICES_PER_STEP));
     }
-    // An expired row may have arrived during a pause.
-    if (!hasFloors && hidesRows(replica, request)) selection.#findFloors(replica, request, 0, length);
-    if (schema.version !== version) {
-      const changed = schema.changedSince(version);
-      if (changed === undefined) selection.#lookUp(replica, request, finder, numbers, 0, length);
-      for (const id of schema.idsOf(changed ?? []))
-        for (const at of selection.listingsOf(id)) selection.#lookUp(replica, request, finder, numbers, at, at + 1);
-    }
-    for (const id of deletions.devices())
-      for (const at of selection.listingsOf(id)) selection.#deletions.set(at, deletions.of(id));
+    const changed = selection.#changedSince(schema, version);
+    if (changed === undefined) lookUp(0, ids.length);
+    for (const at of changed ?? []) lookUp(at, at + 1);
+    if (selection.#listedCount <= MAX_KEPT_IDS * ids.length) KEPT.set(ids, { selection, version: schema.version });
     return selection;
+  }
+
+  *#hasSeries(seriesOf: DevicesRequest["seriesOf"]): Generator<undefined, boolean> {
+    const { length } = this.deviceIds;
+    for (let from = 0; from < length; from += DEVICES_PER_STEP) {
+      if (!this.#hasSeriesIn(seriesOf, from, Math.min(length, from + DEVICES_PER_STEP))) return false;
+      yield;
+    }
+    return true;
+  }
+
+  #hasSeriesIn(seriesOf: DevicesRequest["seriesOf"], from: number, to: number): boolean {
+    for (let at = from; at < to; at++) if (seriesOf(at) !== this.shapeAt(at).series) return false;
+    return true;
+  }
+
+  /** The positions of the devices that have changed. Undefined if that is not known, or if a series was dropped or altered. */
+  #changedSince(schema: Schema, version: symbol): readonly number[] | undefined {
+    const paths = schema.version === version ? [] : schema.grownSince(version);
+    return paths && Array.from(schema.idsOf(paths)).flatMap((id) => this.listingsOf(id));
   }
 
   /** `numbers` has the shape for each result of the finder. */
   #lookUp(
-    { state }: ReadableReplica,
-    { seriesOf }: DevicesRequest,
+    { table }: Schema,
+    seriesOf: DevicesRequest["seriesOf"],
     finder: SeriesFinder,
     numbers: Map<readonly number[], number>,
     from: number,
     to: number,
   ): void {
-    const { table } = state.schema;
     let steps: readonly number[] | undefined;
     let shape = 0;
     for (let at = from; at < to; at++) {
@@ -136,7 +145,7 @@ export class Selection {
       if (own !== steps) {
         steps = own;
         shape = numbers.get(own) ?? this.shapes.length;
-        if (shape === this.shapes.length) numbers.set(own, this.#addShape(series, own));
+        if (shape === this.shapes.length) numbers.set(own, this.#addShape(at, series, own));
       }
       const firstId = table.firstSeriesIdOf(id);
       this.requested[at] = at;
@@ -158,14 +167,11 @@ export class Selection {
     return start;
   }
 
-  #findFloors({ state }: ReadableReplica, { floors = [] }: DevicesRequest, from: number, to: number): void {
-    const ttls = state.schema.table.ttlClasses(floors);
-    if (from === 0) for (const floor of floors) this.floors.push(floor.from);
-    for (let at = from; at < to; at++) this.floorOf[at] = ttls.of(this.deviceIds[at] as number) + 1;
-  }
-
-  #addShape(series: readonly ScannedSeries[], steps: readonly number[]): number {
-    return this.shapes.push({ series, types: requiredOf(series).map(({ type }) => storedType(type)), steps }) - 1;
+  #addShape(at: number, series: readonly ScannedSeries[], steps: readonly number[]): number {
+    const list = this.lists.get(series) ?? this.lists.size;
+    this.lists.set(series, list);
+    this.examples[list] ??= at;
+    return this.shapes.push({ series, list, types: requiredOf(series).map(({ type }) => storedType(type)), steps }) - 1;
   }
 
   static ofDevices(devices: readonly CapturedDevice[]): Selection {
@@ -184,6 +190,7 @@ export class Selection {
     let shape = shapes.get(series);
     if (shape === undefined) {
       shape = this.#addShape(
+        at,
         series,
         series.map((_, i) => (device.seriesId(i) || Number.NEGATIVE_INFINITY) - firstId),
       );
@@ -200,9 +207,6 @@ export class Selection {
     }
     this.requested[at] = device.at;
     this.shapeOf[at] = shape;
-    const floor = this.floors.lastIndexOf(device.from);
-    this.floorOf[at] = floor >= 0 ? floor : this.floors.push(device.from) - 1;
-    if (device.deletions.length > 0) this.#deletions.set(at, device.deletions);
   }
 
   /** The first position of a device, or -1. */
@@ -243,31 +247,6 @@ export class Selection {
     }
     return ids;
   }
-
-  get hasDeletions(): boolean {
-    return this.#deletions.size > 0;
-  }
-
-  deletionsOf(at: number): readonly Deletion[] {
-    return (this.#deletions.size > 0 && this.#deletions.get(at)) || NO_DELETIONS;
-  }
-
-  /** Returns a device as an object, without its rows in memory. `from` is the start of the request's range. */
-  capture(at: number, from: bigint): CapturedDevice {
-    const { series } = this.shapeAt(at);
-    const ids = [this.deviceIds[at] as number, ...series.map((_, i) => this.seriesId(at, i))];
-    const device = new CapturedDevice(this.requested[at] as number, series, ids);
-    const floor = this.floors[this.floorOf[at] as number] as bigint;
-    device.deletions = this.deletionsOf(at);
-    device.from = floor > from ? floor : from;
-    return device;
-  }
-}
-
-/** False if no stored row in the range has expired. */
-function hidesRows(replica: ReadableReplica, { floors = [], range }: DevicesRequest): boolean {
-  const earliest = storedTimesOf(replica)?.from ?? MIN_TIME;
-  return floors.some(({ from }) => from > range.from && from > earliest);
 }
 
 /** Leaves out missing devices. If all are, `max` is below `min`. */

@@ -5,6 +5,7 @@ import {
   type Column,
   type ColumnBatch,
   type ColumnReader,
+  type ColumnStatistics,
   clampedOffset,
   type DataType,
   DecodeBuffer,
@@ -15,9 +16,11 @@ import {
   sliceBatch,
   type TimeVector,
 } from "@ringtide/tsfile";
+import type { StatisticsOf } from "../reads.ts";
 import type { Runs, ScanBatch, ScannedSeries, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
 import { deletionsOver, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
-import { requiredOf } from "./device-queue.ts";
+import { CapturedDevice, requiredOf } from "./device-queue.ts";
+import type { HiddenPoints, Selected } from "./hidden-points.ts";
 import { oneRun, RunCollector, RunList, reverseRuns, scanBatch } from "./run-collector.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import type { Selection } from "./selection.ts";
@@ -78,6 +81,14 @@ export interface SourceRows {
   all(): ColumnBatch;
 }
 
+/** Bounds for the times of some rows, as offsets from `base`, and for the values of the ith series of a list. */
+export interface RowBounds {
+  readonly base: bigint;
+  readonly first: number;
+  readonly last: number;
+  readonly statisticsOf: (series: ScannedSeries, i: number) => ColumnStatistics | undefined;
+}
+
 /** Rows that are decoded when a column is asked for. The runs may be set after it was created. */
 export class LazyScanBatch extends LazyBatch implements ScanBatch {
   readonly kind = "rows";
@@ -93,15 +104,17 @@ export class LazyScanBatch extends LazyBatch implements ScanBatch {
 /** Short runs and statistics are collected up to these sizes. */
 const BATCH_BYTES = 256 * 1024;
 const BATCH_STATISTICS = 2048;
+const MAX_TESTED_LISTS = 16;
 const NO_SERIES: readonly ScannedSeries[] = [];
 
 export class SourcePass {
   readonly selection: Selection;
+  readonly hidden: HiddenPoints;
   readonly request: ScanRequest;
   /** 1 for each device of the selection whose rows are still needed. */
   readonly isRead: Uint8Array;
   /**
-   * Such a pass returns all rows in the range, whatever their series, deletions and TTLs, and no columns. Its runs have
+   * Such a pass returns all rows in the range, whatever their series, and no columns. Its runs have
    * the positions in the selection as ids, instead of those in the request.
    */
   readonly needsOnlyTimes: boolean;
@@ -111,7 +124,7 @@ export class SourcePass {
   readonly runs = new RunList();
   /** The end of the range, as an offset in the current era. */
   high = 0;
-  /** The start of the range for each floor of the selection. */
+  /** The start of the range for each floor. */
   #lows: readonly number[] = [];
   #greatestLow = 0;
   #base: bigint | undefined;
@@ -120,8 +133,9 @@ export class SourcePass {
   #statistics: StatisticsEntry[] = [];
   readonly #remainingRows: Float64Array | undefined;
 
-  constructor(selection: Selection, request: ScanRequest, isRead: Uint8Array, needsOnlyTimes = false) {
+  constructor({ selection, hidden }: Selected, request: ScanRequest, isRead: Uint8Array, needsOnlyTimes = false) {
     this.selection = selection;
+    this.hidden = hidden;
     this.request = request;
     this.isRead = isRead;
     this.needsOnlyTimes = needsOnlyTimes;
@@ -135,6 +149,7 @@ export class SourcePass {
     const { range, descending } = this.request;
     for (const layer of descending === true ? layers.toReversed() : layers) {
       if (layer.minTime > range.to || layer.maxTime < range.from) continue;
+      if (this.hidden.floors.every((floor) => layer.maxTime < floor)) continue;
       this.#askForDevices();
       if (!this.isRead.includes(1)) return;
       yield* layer.read(this);
@@ -175,22 +190,35 @@ export class SourcePass {
     return this.needsOnlyTimes ? at : (this.selection.requested[at] as number);
   }
 
+  /** Returns a device as an object, without its rows in memory. */
+  capture(at: number): CapturedDevice {
+    const { selection, hidden } = this;
+    const { series } = selection.shapeAt(at);
+    const ids = [selection.deviceIds[at] as number, ...series.map((_, i) => selection.seriesId(at, i))];
+    const device = new CapturedDevice(selection.requested[at] as number, series, ids);
+    device.deletions = hidden.deletionsOf(at);
+    device.from = this.#startFrom(hidden.floorAt(at));
+    return device;
+  }
+
   /** Makes `lowOf` and `high` offsets from this start of an era. */
   moveTo(base: bigint): void {
     if (base === this.#base) return;
-    const { from, to } = this.request.range;
     this.#base = base;
-    this.#lows = this.selection.floors.map((floor) =>
-      clampedOffset(base, floor > from && !this.needsOnlyTimes ? floor : from),
-    );
+    this.#lows = this.hidden.floors.map((floor) => clampedOffset(base, this.#startFrom(floor)));
     this.#greatestLow = this.#lows.reduce((greatest, low) => Math.max(greatest, low));
-    this.high = clampedOffset(base, to);
+    this.high = clampedOffset(base, this.request.range.to);
+  }
+
+  #startFrom(floor: bigint): bigint {
+    const { range } = this.request;
+    return floor > range.from ? floor : range.from;
   }
 
   /** The start of a device's range. */
   lowOf(at: number): number {
     const lows = this.#lows;
-    return lows[lows.length === 1 ? 0 : (this.selection.floorOf[at] as number)] as number;
+    return lows[lows.length === 1 ? 0 : (this.hidden.floorOf[at] as number)] as number;
   }
 
   /** True if a span of the current era overlaps a device's range. */
@@ -202,6 +230,24 @@ export class SourcePass {
   /** True if a span of the current era is within the range of every device, so that its rows need no check. */
   covers(first: number, last: number): boolean {
     return first >= this.#greatestLow && last <= this.high;
+  }
+
+  /**
+   * False if the request needs none of the rows that have these bounds, from devices with the series of the one at this
+   * position.
+   */
+  needsRows(at: number, { base, first, last, statisticsOf }: RowBounds): boolean {
+    const { needsBlock, needsPack } = this.request;
+    const { series } = this.selection.shapeAt(at);
+    const device = this.selection.requested[at] as number;
+    const ofSeries: StatisticsOf = (i) => statisticsOf(series[i] as ScannedSeries, i);
+    return needsBlock?.(device, ofSeries) !== false && needsPack?.(device, ofSeries, base, first, last) !== false;
+  }
+
+  /** Like `needsRows`, for the rows of any devices. It spares the look at each of them. */
+  needsAnyRows(bounds: RowBounds): boolean {
+    const { examples } = this.selection;
+    return examples.length > MAX_TESTED_LISTS || examples.some((at) => this.needsRows(at, bounds));
   }
 
   /** Begins a source, and returns memory for its columns. That of the previous source is reused. */
@@ -218,7 +264,7 @@ export class SourcePass {
     const low = this.lowOf(at);
     const from = (offsets[start] as number) >= low ? start : lowerBound(offsets, low, start, end);
     const to = (offsets[end - 1] as number) <= this.high ? end : lowerBound(offsets, this.high + 1, start, end);
-    if (from >= to || (this.selection.hasDeletions && this.#collectUndeleted(at, source, from, to))) return;
+    if (from >= to || (this.hidden.hasDeletions && this.#collectUndeleted(at, source, from, to))) return;
     if (source.filled === undefined && this.#remainingRows === undefined) this.runs.add(this.idOf(at), from, to);
     else this.#addFilled(at, source.filled, from, to, this.runs);
   }
@@ -250,13 +296,13 @@ export class SourcePass {
 
   /** Returns false if no deletion touches the rows. */
   #collectUndeleted(at: number, source: SourceRows, from: number, to: number): boolean {
-    const all = this.selection.deletionsOf(at);
-    if (this.needsOnlyTimes || (all.at(-1)?.index ?? 0) <= source.index) return false;
+    const all = this.hidden.deletionsOf(at);
+    if ((all.at(-1)?.index ?? 0) <= source.index) return false;
     const { base, offsets } = source.times;
     const first = base + BigInt(offsets[from] as number);
     const deletions = deletionsOver(all, source.index, first, base + BigInt(offsets[to - 1] as number));
     if (deletions.length === 0) return false;
-    const { wanted } = this.selection.capture(at, first);
+    const { wanted } = this.capture(at);
     const visible = withoutEmptyRows(withoutDeleted(sliceBatch(source.all(), from, to), wanted, deletions));
     const runs = new RunList();
     this.#addFilled(at, undefined, 0, visible.rows, runs);

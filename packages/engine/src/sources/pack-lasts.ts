@@ -1,4 +1,15 @@
-import { type Column, decodedBytesOf, isPresent, type Pack, type PackRows, takeColumn } from "@ringtide/tsfile";
+import {
+  type Column,
+  clearBit,
+  concatColumns,
+  decodedBytesOf,
+  fullPresence,
+  hasBit,
+  type Pack,
+  type PackRows,
+  pooledValues,
+  takeColumn,
+} from "@ringtide/tsfile";
 
 /** Approximate memory of a column's objects. */
 const COLUMN_BYTES = 400;
@@ -27,15 +38,29 @@ export function bytesOfLasts({ members }: Pack, lasts: PackLasts): number {
 
 export function lastsIn(rows: PackRows, at: number): LastOfMembers {
   const { starts, members } = rows.pack;
-  const column = rows.borrowColumn(at);
+  const present = rows.presence(at);
   const lastRows = new Uint32Array(members);
   for (let member = 0; member < members; member++) {
     let row = (starts[member + 1] as number) - 1;
-    while (!isPresent(column, row) && row > (starts[member] as number)) row--;
+    while (!hasBit(present, row) && row > (starts[member] as number)) row--;
     lastRows[member] = row;
   }
-  const values = takeColumn(column, lastRows);
-  if (column.present === undefined) return { values, times: undefined };
+  // The taken values may share their buffer, which the cache must not keep.
+  const values = concatColumns([rows.take(at, lastRows)]);
+  if (present === undefined) return { values, times: undefined };
   const times = rows.times();
   return { values, times: Float64Array.from(lastRows, (row) => times[row] as number) };
+}
+
+/** The values that these members have in their last rows. */
+export function inLastRows({ lastTimes }: Pack, { values, times }: LastOfMembers, members: Uint32Array): Column {
+  const taken = takeColumn(values, members, pooledValues);
+  if (times === undefined) return taken;
+  let { present } = taken;
+  for (let i = 0; i < members.length; i++) {
+    if (times[members[i] as number] === lastTimes[members[i] as number]) continue;
+    present ??= fullPresence(members.length);
+    clearBit(present, i);
+  }
+  return { ...taken, present };
 }

@@ -1,9 +1,12 @@
+import { bitsOfByte, pooledValues, presenceBytes, wordsOf } from "../columns.ts";
 import { Encoding, Presence } from "../encoding/codes.ts";
+import { readBits } from "../encoding/columns.ts";
 import { decodeInt32s, decodeLowWords } from "../encoding/integers.ts";
 import { POWERS } from "../encoding/reals.ts";
 import type { Source } from "../encoding/streams.ts";
+import { takeEncodedTexts } from "../encoding/texts.ts";
 import { numbers } from "../loops.ts";
-import { DataType } from "../types.ts";
+import { type Column, DataType, hasBytes, isBytesType, MAX_BLOCK_ROWS } from "../types.ts";
 import type { BlockHeader } from "./header.ts";
 
 /**
@@ -15,16 +18,75 @@ import type { BlockHeader } from "./header.ts";
  * again.
  */
 export function decodeNarrow(source: Source, header: BlockHeader, column: number, end: number): number | undefined {
-  if (header.presence(column) !== Presence.ALL) return undefined;
+  return header.presence(column) === Presence.ALL ? decodeValues(source, header, column, end) : undefined;
+}
+
+/** The position among the stored values of each row that is being taken. */
+const ranks = new Uint32Array(MAX_BLOCK_ROWS);
+
+/**
+ * Like `decodeNarrow`, but returns some rows, which ascend strictly, in memory of their own. The column may also have
+ * nulls, or be texts that are not compressed.
+ */
+export function takeNarrow(source: Source, header: BlockHeader, column: number, rows: Uint32Array): Column | undefined {
+  const type = header.type(column);
+  const encoding = header.encoding(column);
+  const presence = header.presence(column);
+  if (presence === Presence.NONE || encoding === Encoding.COMPRESSED || rows.length === 0) return undefined;
+  const count = header.count(column);
+  const bits = presence === Presence.ALL ? undefined : readBits(source, header.rows, count);
+  const present = bits && findRanks(bits, rows, count);
+  const places = bits === undefined ? rows : ranks.subarray(0, rows.length);
+  if (isBytesType(type))
+    return { type, values: takeEncodedTexts(source, encoding, count, places, header.textBytes(column)), present };
+  const power = decodeValues(source, header, column, Math.min(count, (rows.at(-1) as number) + 1));
+  if (power === undefined) return undefined;
+  // The rows without a value get this one.
+  if (bits !== undefined) numbers[count] = 0;
+  const taken = pooledValues(type, rows.length);
+  if (taken.type === DataType.INT64) takeIntegers(places, wordsOf(taken.values));
+  else if (!hasBytes(taken)) takeQuotients(places, power, taken.values);
+  return { type: taken.type, values: taken.values, present } as Column;
+}
+
+/** Fills `ranks`, with `count` for a row without a value. Returns the null map of the rows. */
+function findRanks(bits: Uint8Array, rows: Uint32Array, count: number): Uint8Array | undefined {
+  const present = new Uint8Array(presenceBytes(rows.length));
+  let found = 0;
+  for (let i = 0, byte = 0, before = 0; i < rows.length; i++) {
+    const row = rows[i] as number;
+    for (; byte < row >>> 3; byte++) before += bitsOfByte(bits[byte] as number);
+    const bit = ((bits[byte] as number) >>> (row & 7)) & 1;
+    ranks[i] = bit === 1 ? before + bitsOfByte((bits[byte] as number) & ((1 << (row & 7)) - 1)) : count;
+    (present[i >>> 3] as number) |= bit << (i & 7);
+    found += bit;
+  }
+  return found === rows.length ? undefined : present;
+}
+
+function takeIntegers(rows: Uint32Array, words: Int32Array): void {
+  for (let i = 0; i < rows.length; i++) {
+    const value = numbers[rows[i] as number] as number;
+    words[2 * i] = value;
+    words[2 * i + 1] = value >> 31;
+  }
+}
+
+function takeQuotients(rows: Uint32Array, power: number, out: { [row: number]: number }): void {
+  for (let i = 0; i < rows.length; i++) out[i] = (numbers[rows[i] as number] as number) / power;
+}
+
+/** Decodes the stored values before `end`. The source must be after the null map. */
+function decodeValues(source: Source, header: BlockHeader, column: number, end: number): number | undefined {
+  const count = header.count(column);
   const type = header.type(column);
   const encoding = header.encoding(column);
   if (type === DataType.DOUBLE || type === DataType.FLOAT)
-    return encoding === Encoding.DECIMAL ? decodeDigits(source, header.rows, end) : undefined;
+    return encoding === Encoding.DECIMAL ? decodeDigits(source, count, end) : undefined;
   if (encoding !== Encoding.PACKED) return undefined;
-  if (type === DataType.INT64)
-    return fitsInt32(header, column) && decodeLowWords(source, header.rows, end) ? 1 : undefined;
+  if (type === DataType.INT64) return fitsInt32(header, column) && decodeLowWords(source, count, end) ? 1 : undefined;
   if (type !== DataType.INT32) return undefined;
-  decodeInt32s(source, numbers, header.rows, end);
+  decodeInt32s(source, numbers, count, end);
   return 1;
 }
 

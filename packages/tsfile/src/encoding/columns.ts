@@ -153,7 +153,8 @@ export function decodeColumn(source: Source, shape: ColumnShape, allocate = allo
   return { type, values: out.values, present } as Column;
 }
 
-function readBits(source: Source, rows: number, count: number): Uint8Array {
+/** Reads the null map of a column whose presence is `BITS`. */
+export function readBits(source: Source, rows: number, count: number): Uint8Array {
   const present = new Uint8Array(source.raw(presenceBytes(rows)));
   if ((rows & 7) !== 0 && (present[present.length - 1] as number) >>> (rows & 7) !== 0)
     throw source.malformed("bits past the last row in the null map");
@@ -178,16 +179,16 @@ function scatterWords(values: Uint8Array | Int32Array, present: Uint8Array, rows
   for (let i = rows - 1; i >= 0; i--) values[i] = hasBit(present, i) ? (values[--from] as number) : 0;
 }
 
+/** It has no branch on the bits, which the processor could not predict. */
 function scatterPairs(values: Int32Array, present: Uint8Array, rows: number, count: number): void {
-  let from = 2 * count;
-  for (let i = 2 * rows - 2; i >= 0; i -= 2) {
-    if (hasBit(present, i >>> 1)) {
-      values[i + 1] = values[--from] as number;
-      values[i] = values[--from] as number;
-    } else {
-      values[i + 1] = 0;
-      values[i] = 0;
-    }
+  let from = count << 1;
+  for (let row = rows - 1; row >= 0; row--) {
+    const bit = ((present[row >>> 3] as number) >>> (row & 7)) & 1;
+    const mask = (bit << 31) >> 31;
+    from -= bit << 1;
+    const low = (values[from] as number) & mask;
+    values[(row << 1) + 1] = (values[from + 1] as number) & mask;
+    values[row << 1] = low;
   }
 }
 

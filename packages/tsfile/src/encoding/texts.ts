@@ -1,3 +1,4 @@
+import { copyBytes } from "@ringtide/common";
 import { textBytesOf } from "../rows.ts";
 import { MAX_BLOCK_ROWS, type TextVector } from "../types.ts";
 import { Encoding } from "./codes.ts";
@@ -138,6 +139,59 @@ export function decodeTexts(source: Source, encoding: number, out: TextVector, c
   else throw source.unknownEncoding(encoding);
 }
 
+/** Where each text or entry of a dictionary begins. */
+const starts = new Uint32Array(MAX_BLOCK_ROWS + 1);
+
+/**
+ * Like `decodeTexts`, for the texts at some distinct positions, without copying the others. The position `count` stands
+ * for an empty text. `maxBytes` is the size of all texts.
+ */
+export function takeEncodedTexts(
+  source: Source,
+  encoding: number,
+  count: number,
+  positions: Uint32Array,
+  maxBytes: number,
+): TextVector {
+  const isPlain = encoding === Encoding.PLAIN;
+  if (!isPlain && encoding !== Encoding.DICTIONARY) throw source.unknownEncoding(encoding);
+  const entries = isPlain ? count : source.u16();
+  const stored = readEntries(source, entries);
+  if (!isPlain) decodeInt32s(source, numbers, count);
+  const offsets = new Uint32Array(positions.length + 1);
+  // The lengths are no longer needed, so their memory can hold where each text begins.
+  for (let i = 0; i < positions.length; i++) {
+    const position = positions[i] as number;
+    const entry = isPlain || position === count ? position : (numbers[position] as number);
+    if (position < count && (entry < 0 || entry >= entries)) throw missingEntry(source, entry, entries);
+    const length = position === count ? 0 : (starts[entry + 1] as number) - (starts[entry] as number);
+    lengths[i] = position === count ? 0 : (starts[entry] as number);
+    if (length > maxBytes - (offsets[i] as number)) throw tooLong(source);
+    offsets[i + 1] = (offsets[i] as number) + length;
+  }
+  const bytes = new Uint8Array(offsets[positions.length] as number);
+  for (let i = 0; i < positions.length; i++) {
+    const start = lengths[i] as number;
+    const at = offsets[i] as number;
+    copyBytes(stored, start, start + (offsets[i + 1] as number) - at, bytes, at);
+  }
+  return { offsets, bytes };
+}
+
+/** Reads the lengths of some texts into `starts`, and returns their bytes. */
+function readEntries(source: Source, entries: number): Uint8Array {
+  decodeInt32s(source, lengths, entries);
+  return source.raw(readOffsets(source, starts, entries, source.end - source.at));
+}
+
+function tooLong(source: Source): Error {
+  return source.malformed("the strings are longer than the block header declares");
+}
+
+function missingEntry(source: Source, entry: number, entries: number): Error {
+  return source.malformed(`no entry ${entry} in a dictionary of ${entries}`);
+}
+
 function decodePlainTexts(source: Source, out: TextVector, count: number): void {
   decodeInt32s(source, lengths, count);
   const total = readOffsets(source, out.offsets, count, out.bytes.length);
@@ -160,20 +214,17 @@ function readOffsets(source: Source, offsets: Uint32Array, count: number, limit:
 
 function decodeDictionaryTexts(source: Source, out: TextVector, count: number): void {
   const entries = source.u16();
-  decodeInt32s(source, lengths, entries);
-  const starts = new Uint32Array(entries + 1);
-  const dictionary = source.raw(readOffsets(source, starts, entries, source.end - source.at));
+  const dictionary = readEntries(source, entries);
   decodeInt32s(source, numbers, count);
   const { offsets, bytes } = out;
   let at = 0;
   offsets[0] = 0;
   for (let i = 0; i < count; i++) {
     const entry = numbers[i] as number;
-    if (entry < 0 || entry >= entries) throw source.malformed(`no entry ${entry} in a dictionary of ${entries}`);
+    if (entry < 0 || entry >= entries) throw missingEntry(source, entry, entries);
     const end = starts[entry + 1] as number;
     const start = starts[entry] as number;
-    if (end - start > bytes.length - at)
-      throw source.malformed("the strings are longer than the block header declares");
+    if (end - start > bytes.length - at) throw tooLong(source);
     for (let k = start; k < end; k++) bytes[at++] = dictionary[k] as number;
     offsets[i + 1] = at;
   }

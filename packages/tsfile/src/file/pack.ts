@@ -3,19 +3,23 @@ import { abridgedHeader } from "../block/abridged-headers.ts";
 import { columnIn, openHeader } from "../block/block.ts";
 import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
-import { decodeNarrow } from "../block/narrow-columns.ts";
-import { allocateValues, pooledValues, valuesOver, widthOf, wordsOf } from "../columns.ts";
+import { takeNarrow } from "../block/narrow-columns.ts";
+import { allocateValues, pooledValues, presenceBytes, valuesOver, widthOf } from "../columns.ts";
+import { statisticsAs, widensTo } from "../conversion.ts";
+import { readBits } from "../encoding/columns.ts";
 import { Source } from "../encoding/streams.ts";
-import { numbers } from "../loops.ts";
 import { rowNumbers, sliceColumn, takeColumn } from "../rows.ts";
+import { type SeriesType, storedType } from "../series-types.ts";
+import { EMPTY_STATISTICS, joinStatistics } from "../statistics.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
   type Column,
   type ColumnBatch,
+  type ColumnStatistics,
   type ColumnValues,
   DataType,
-  hasBytes,
   isBytesType,
+  MAX_BLOCK_COLUMNS,
   MAX_BLOCK_ROWS,
   malformed,
 } from "../types.ts";
@@ -53,6 +57,9 @@ interface SeriesColumn {
   readonly shift: number;
 }
 
+/** `Pack.findColumns` does not pause, so all packs of a thread share this. */
+const memberIds = new Uint32Array(MAX_BLOCK_COLUMNS);
+
 /** The index entry of a pack, decoded and validated. Members and columns are numbered from 0. */
 export class Pack {
   /** Start of the era of all times. */
@@ -80,6 +87,8 @@ export class Pack {
   /** The first series of each member. Undefined unless the ids of the others are equally far from it in all members. */
   readonly firstSeriesIds: Uint32Array | undefined;
   readonly #series: readonly SeriesColumn[];
+  /** The results of `boundsAs`. */
+  readonly #bounds: (ColumnStatistics | undefined)[] = [];
 
   /** `entry` must have passed its checksum, and is not kept. Throws DISK_CORRUPT if it is not a valid pack. */
   static read(entry: Uint8Array, path: string, start: number): Pack {
@@ -144,12 +153,33 @@ export class Pack {
     return ids;
   }
 
-  /** Returns the column in which a member has a series, or -1. `guess` is tried first. */
-  columnOf(member: number, seriesId: number, guess: number): number {
-    const count = this.#series.length;
-    if (guess < count && this.seriesId(member, guess) === seriesId) return guess;
-    for (let column = 0; column < count; column++) if (this.seriesId(member, column) === seriesId) return column;
-    return -1;
+  /** Sets the first `count` entries of `columns` to the columns in which a member has these series, or to -1. */
+  findColumns(member: number, seriesIds: Uint32Array, count: number, columns: number[]): void {
+    const width = this.#series.length;
+    for (let i = 0, known = 0, next = 0; i < count; i++) {
+      const id = seriesIds[i] as number;
+      // Most ids are in the order of the columns, so the search begins after the previous match.
+      let column = next;
+      for (; column < width; column++) {
+        if (column === known) memberIds[known++] = this.seriesId(member, column);
+        if (memberIds[column] === id) break;
+      }
+      if (column === width) for (column = next - 1; column >= 0 && memberIds[column] !== id; ) column--;
+      columns[i] = column;
+      if (column >= 0) next = column + 1;
+    }
+  }
+
+  /** The statistics of all columns together that may hold a series of this type. */
+  boundsAs(type: SeriesType): ColumnStatistics {
+    const known = this.#bounds[type];
+    if (known !== undefined) return known;
+    let statistics = EMPTY_STATISTICS;
+    for (const [column, own] of this.types.entries())
+      if (own === storedType(type) || widensTo(own, storedType(type)))
+        statistics = joinStatistics(statistics, statisticsAs(this.header.statistics(column + 1), type));
+    this.#bounds[type] = statistics;
+    return statistics;
   }
 
   /** The number of values of a column, over all members. */
@@ -233,18 +263,6 @@ function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnVa
   return valuesOver(type, scratch.buffer, rows);
 }
 
-function takeIntegers(rows: Uint32Array, words: Int32Array): void {
-  for (let i = 0; i < rows.length; i++) {
-    const value = numbers[rows[i] as number] as number;
-    words[2 * i] = value;
-    words[2 * i + 1] = value >> 31;
-  }
-}
-
-function takeQuotients(rows: Uint32Array, power: number, out: { [row: number]: number }): void {
-  for (let i = 0; i < rows.length; i++) out[i] = (numbers[rows[i] as number] as number) / power;
-}
-
 /**
  * The rows of a pack. Each column is verified and decoded on first use, and then stays in memory. Throws DISK_CORRUPT
  * for a damaged column; the others stay readable.
@@ -326,16 +344,19 @@ export class PackRows {
 
   /** Some rows of a column, which ascend, in memory of their own. It keeps nothing, and stops after the last of them. */
   take(column: number, rows: Uint32Array): Column {
-    const { header } = this.pack;
     const known = this.#columns[column];
     if (known !== undefined) return takeColumn(known, rows);
-    const end = (rows.at(-1) ?? 0) + 1;
-    const power = this.#read(column + 1, (source) => decodeNarrow(source, header, column + 1, end));
-    if (power === undefined) return takeColumn(this.borrowColumn(column), rows, pooledValues);
-    const taken = pooledValues(header.type(column + 1), rows.length);
-    if (taken.type === DataType.INT64) takeIntegers(rows, wordsOf(taken.values));
-    else if (!hasBytes(taken)) takeQuotients(rows, power, taken.values);
-    return { type: taken.type, values: taken.values, present: undefined } as Column;
+    const narrow = this.#read(column + 1, (source) => takeNarrow(source, this.pack.header, column + 1, rows));
+    return narrow ?? takeColumn(this.borrowColumn(column), rows, pooledValues);
+  }
+
+  /** The null map of a column. It decodes no values. */
+  presence(column: number): Uint8Array | undefined {
+    const { rows } = this.pack.header;
+    const count = this.pack.count(column);
+    if (count === rows) return undefined;
+    if (count === 0) return new Uint8Array(presenceBytes(rows));
+    return this.#columns[column]?.present ?? this.#read(column + 1, (source) => readBits(source, rows, count));
   }
 
   /** The rows [from, to) of a column, for a scan. It keeps nothing, and may return memory from `allocate`. */

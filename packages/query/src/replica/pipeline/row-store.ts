@@ -4,6 +4,7 @@ import {
   type Column,
   clearBit,
   DataType,
+  fullPresence,
   hasBit,
   hasBytes,
   isBytesType,
@@ -252,7 +253,7 @@ export class RowStore {
     let present = given;
     for (let at = 0; at < places.length; at++) {
       if (((words[(places[at] as number) + (output >> 5)] as number) & (1 << output)) === 0) continue;
-      present ??= fullMap(rows);
+      present ??= fullPresence(rows);
       clearBit(present, targets[at] as number);
     }
     return present;
@@ -281,12 +282,6 @@ function typeOfWords(type: SeriesType): DataType {
 function copyText(source: Uint8Array, from: number, length: number, target: Uint8Array, start: number): void {
   if (length > SHORT_TEXT_BYTES) target.set(source.subarray(from, from + length), start);
   else for (let at = 0; at < length; at++) target[start + at] = source[from + at] as number;
-}
-
-function fullMap(rows: number): Uint8Array {
-  const present = new Uint8Array(presenceBytes(rows)).fill(0xff);
-  present[present.length - 1] = 0xff >> (-rows & 7);
-  return present;
 }
 
 function setBits(present: Uint8Array, rows: Uint32Array): void {

@@ -30,8 +30,9 @@ const ALL: readonly Mutation[] = [
   {
     name: "row-read-with-another-base",
     file: `${ENGINE}/memory/row-formats.ts`,
-    pattern: "format.isNarrow ? format : format.typesKey",
-    replacement: "format.typesKey + format.columns.map(({ width }) => width) + format.time.width",
+    pattern: "this.#numbers.get(format)",
+    replacement:
+      "this.#numbers.get(this.list.find((one) => one.typesKey === format.typesKey && one.fixedBytes === format.fixedBytes) ?? format)",
     what: "the memtable reads a narrow row with the bases of an earlier batch",
   },
   {
