@@ -101,7 +101,10 @@ function typeOfExpression(expression: Expression, typeOf: Query["typeOf"]): Valu
 }
 
 /** Returns the names whose meaning matters, or undefined if a wildcard or a pattern needs all current names. */
-function namesToKnow(expressions: readonly Expression[], dimensions: readonly Expression[]): string[] | undefined {
+export function namesToKnow(
+  expressions: readonly Expression[],
+  dimensions: readonly Expression[],
+): string[] | undefined {
   if (dimensions.some(({ kind }) => kind === "wildcard" || kind === "pattern")) return undefined;
   const names = new Set<string>();
   const open = [...expressions];

@@ -1,23 +1,25 @@
-import { preparedKeyOf, setPreparedKey } from "@ringtide/sql";
+import { preparedKeyOf, type SelectStatement, setPreparedKey } from "@ringtide/sql";
 import { type ColumnBatch, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { Expression, Select } from "../ast.ts";
-import type { StatementContext, Table } from "../context.ts";
+import type { Context, StatementContext, Table } from "../context.ts";
 import { columnNames } from "./fields.ts";
-import { measurementNames, queryOf } from "./query.ts";
+import { keepTranslation, preparedTranslation } from "./prepared.ts";
+import { measurementNames, type Query, queryOf } from "./query.ts";
 import { translate } from "./translate.ts";
 
 /** Runs one query for each measurement that the statement reads. */
 export async function* runSelect(select: Select, context: StatementContext): AsyncGenerator<Table> {
-  const query = await queryOf(select, context);
+  const prepared = preparedTranslation(select, context);
+  const query = prepared?.query ?? (await queryOf(select, context));
   const names = measurementNames(query);
   const key = names.length === 1 ? preparedKeyOf(select) : undefined;
   const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
   const isInteger = query.fields.map(({ type }) => type === "integer");
   for (const name of select.descending === true ? names.toReversed() : names) {
     if (context.pacer.isDue) await context.pacer.pace();
-    const tree = query.fields.length === 0 ? undefined : translate(query, name, context);
+    const tree = prepared === undefined ? translateAndKeep(query, name, context) : prepared.tree;
     if (tree === undefined) continue;
-    // The translation depends on the names that exist, so only its plan is kept, and only while it stays the same.
+    // The translation depends on the names that exist, so its plan is kept only while it stays the same.
     if (key !== undefined) setPreparedKey(tree, key);
     const { columns: typed, batches } = await context.query(tree);
     const types = typed.map((column) => typeName(seriesTypeOf(column)));
@@ -31,6 +33,12 @@ export async function* runSelect(select: Select, context: StatementContext): Asy
     const checked = asDoubles.length === 0 ? batches : reportingRounding(batches, asDoubles, warn);
     yield { name, columns, types, isInteger, keys: query.keys, zone: select.zone, batches: checked };
   }
+}
+
+function translateAndKeep(query: Query, measurement: string, context: Context): SelectStatement | undefined {
+  const tree = query.fields.length === 0 ? undefined : translate(query, measurement, context);
+  if (tree !== undefined) keepTranslation(query, tree);
+  return tree;
 }
 
 /** Sums of integers are computed as DOUBLE, and cast back. Arithmetic and `fill` return the DOUBLE itself. */

@@ -10,7 +10,7 @@ import { fillItems, orNumber } from "./fill.ts";
 import { argumentOf } from "./functions.ts";
 import { type Input, measurementInput, subqueryInput } from "./input.ts";
 import type { Query } from "./query.ts";
-import { inBoth, type Range, startingEarlier } from "./time-range.ts";
+import { inBoth, type Range, startingEarlier, ticksIn } from "./time-range.ts";
 import { item, type Order, treeOver } from "./trees.ts";
 import { asType, cast, column, isNumeric, NULL, type Typed, typedOf } from "./values.ts";
 
@@ -30,6 +30,28 @@ const MAX_ALL_COLUMNS = 30_000;
 /** Translates a statement for the measurements of one name. Returns undefined if it cannot have rows. */
 export function translate(query: Query, measurement: string, clock: Clock): SelectStatement | undefined {
   return new Translation(query, measurement, clock).of(query, undefined);
+}
+
+/** Returns an earlier translation of the statement with the range and the condition of this run. See `keepTranslation`. */
+export function withConditionOf(
+  query: Query,
+  measurement: string,
+  earlier: SelectStatement,
+  { now, precision }: Clock,
+): SelectStatement | undefined {
+  const { select, keys, interval } = query;
+  const clock = { now, precision, zone: select.zone };
+  const order = { keys, descending: earlier.descending };
+  const range = endingNow(query.range, interval, clock);
+  const input = measurementInput(query, query.measurements.get(measurement) ?? [], order, query.range, clock);
+  const { tagCondition: _, alignByTags, ...parts } = earlier;
+  const byTags = interval === undefined ? alignByTags : { ...alignByTags, windowRange: ticksIn(range, clock) };
+  return input.read(range, { ...parts, ...(byTags && { byTags }) });
+}
+
+/** Windows without an upper bound end now. */
+function endingNow({ from, to }: Range, interval: Interval | undefined, clock: Clock): Range {
+  return { from, to: to ?? (interval && clock.now * nanosPerTick(clock)) };
 }
 
 /** The points that a statement may read. Transformations in subqueries do not extend them; only its own do. */
@@ -101,8 +123,7 @@ class Translation {
       descending: outer?.order.descending ?? select.descending === true,
     };
     const interval = query.interval ?? outer?.interval;
-    const { from, to } = outer === undefined ? query.range : inBoth(query.range, outer.range);
-    const range = { from, to: to ?? (interval && clock.now * nanosPerTick(clock)) };
+    const range = endingNow(outer === undefined ? query.range : inBoth(query.range, outer.range), interval, clock);
     const input = this.#inputOf(query, { order, interval }, clock);
     const limits = { limit: select.limit > 0 ? select.limit : undefined, offset: select.offset };
     const fill = outer !== undefined && select.fill === "null" ? "none" : select.fill;
