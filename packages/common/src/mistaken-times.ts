@@ -17,6 +17,9 @@ const COARSER_SECONDS = { from: SECONDS_TO_1971, to: 10_000_000_000n };
 /** The same for a finer unit, from 1980. Smaller numbers can be valid times before the year 10000. */
 const FINER_SECONDS = { from: 315_532_800n, to: RECENT_SECONDS.to };
 
+/** The length of the timestamps from 2001 to 2286. Such a number is neither a date nor a time in another unit. */
+const USUAL_DIGITS: Readonly<Record<Precision, number>> = { ms: 13, us: 16, ns: 19 };
+
 const MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const YEAR = /^(?:19|20)\d\d$/;
 const CLOCK = /(?:T|[ ,]+)(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?)$/i;
@@ -84,6 +87,7 @@ export interface MistakenNumber {
 
 /** Returns undefined unless unsigned digits look like a time in another unit, or like a date without separators. */
 export function mistakeInNumber(digits: string, precision: Precision): MistakenNumber | undefined {
+  if (digits.length === USUAL_DIGITS[precision]) return undefined;
   if (digits.length < 4 || digits.length > 19 || !/^\d+$/.test(digits)) return undefined;
   const own = unitOf(precision);
   const looksLikeDate = (dates: readonly string[], isCertain: boolean): MistakenNumber => ({

@@ -78,7 +78,7 @@ export { findNamesInTurns, findNamesToBytes, PARSE_STATEMENT, parseInTurns, pars
 export { oneLine } from "./one-line.ts";
 export { needsQuotedNames, parse, parseStored } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
-export { preparedKeyOf, setPreparedKey } from "./prepared/prepared-keys.ts";
+export { originalOf, preparedKeyOf, setPreparedKey } from "./prepared/prepared-keys.ts";
 export { PreparedSelects } from "./prepared/prepared-selects.ts";
 export {
   kindOfLiteral,

@@ -16,6 +16,7 @@ import {
   type ReadMessage,
   RingtideError,
   type SentFragment,
+  type Steps,
   type Stream,
   sleep,
   waitFor,
@@ -135,7 +136,7 @@ export class GroupReader {
   }
 
   *#messages(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Stream<ReadMessage> {
-    const { node, first, rest } = yield* waitFor(this.#open(group, fragment, options));
+    const { node, first, rest } = yield* this.#open(group, fragment, options);
     try {
       yield* itemsOf(rest, first);
     } catch (error) {
@@ -143,15 +144,16 @@ export class GroupReader {
     }
   }
 
-  async #open(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun> {
+  *#open(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Steps<Begun> {
     const { resumes, signal } = options;
     const { clock, logger } = this.#parts.options.ports;
     if (resumes !== undefined && resumes.error.code !== "DISK_CORRUPT") {
       this.#parts.leaders.learn(group, resumes.error);
-      await sleep(clock, (resumes.count - 1) * RESUME_PAUSE_MS, signal);
+      yield sleep(clock, (resumes.count - 1) * RESUME_PAUSE_MS, signal);
     }
     const begun =
-      (await this.#readConfirmed(group, fragment, options)) ?? (await this.#readUnconfirmed(group, fragment, options));
+      (yield* this.#readConfirmed(group, fragment, options)) ??
+      (yield* this.#readUnconfirmed(group, fragment, options));
     const { node, isLeader, fallback } = begun;
     if (fallback !== undefined) this.#parts.fallbacks.add(1);
     options.onServed(isLeader ? "leader" : node === this.#parts.self ? "local" : "replica", fallback);
@@ -170,14 +172,18 @@ export class GroupReader {
   }
 
   /** Returns undefined if the read is `weak`, or is `mid` and no leader has confirmed in time. */
-  #readConfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun | undefined> {
+  *#readConfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Steps<Begun | undefined> {
     const { epoch, deadline, signal, damage } = options;
     const consistency = this.#parts.leaders.levelFor(group, options.consistency);
-    if (consistency === "weak") return Promise.resolve(undefined);
-    return this.#parts.leaderCall.ask(group, { consistency, deadline, signal, damage }, (node, withinMs) => {
-      const asked = { group, epoch, fragment, confirmWithinMs: withinMs, beginWithinMs: withinMs };
-      return this.#begin(node, asked, options);
-    });
+    if (consistency === "weak") return undefined;
+    return yield* this.#parts.leaderCall.askInSteps(
+      group,
+      { consistency, deadline, signal, damage },
+      (node, withinMs) => {
+        const asked = { group, epoch, fragment, confirmWithinMs: withinMs, beginWithinMs: withinMs };
+        return this.#begin(node, asked, options);
+      },
+    );
   }
 
   /** True when a read would first be tried on this node. Its rows then need no encoding. */
@@ -191,11 +197,11 @@ export class GroupReader {
    * Reads from the first replica that responds. At `mid`, those that have applied the most come first; among equals,
    * this node's does. Each replica but the last gets half of the remaining time to start its result.
    */
-  async #readUnconfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Promise<Begun> {
+  *#readUnconfirmed(group: GroupNumber, fragment: SentFragment, options: FragmentOptions): Steps<Begun> {
     const { self, leaders, leaderCall, appliedIndexes } = this.#parts;
     const { deadline, signal, epoch, damage = [] } = options;
     const others = leaders.membersOf(group).filter((member) => member !== self);
-    const indexes = options.consistency === "mid" ? await appliedIndexes.of(group, deadline) : undefined;
+    const indexes = options.consistency === "mid" ? yield* waitFor(appliedIndexes.of(group, deadline)) : undefined;
     const appliedAt = (node: NodeId) => indexes?.get(node) ?? 0;
     const hasFailed = (node: NodeId) => Number(node === options.resumes?.error.details["node"]);
     const all = leaders
@@ -205,14 +211,14 @@ export class GroupReader {
     const places =
       unasked.length > 0 || damage.length === 0
         ? unasked
-        : await leaderCall.fitMembers(group, { damage, deadline, signal });
+        : yield* waitFor(leaderCall.fitMembers(group, { damage, deadline, signal }));
     let last = damage.at(-1) ?? new RingtideError("NO_LEADER", `${groupName(group)} has no replica that responds`);
     for (const [position, node] of places.entries()) {
       const beginWithinMs = position === places.length - 1 ? deadline.leftMs : deadline.leftMs / 2;
       try {
         const asked = { group, epoch, fragment, confirmWithinMs: 0, beginWithinMs };
         const fallback = indexes && { group, applied: appliedAt(node) };
-        return { ...(await this.#begin(node, asked, options)), fallback };
+        return { ...(yield* this.#begin(node, asked, options)), fallback };
       } catch (error) {
         last = asRingtideError(error);
         if (signal.aborted || !last.spec.retryable || last.code === "SLOT_NOT_OWNED") throw asClientError(last);
@@ -223,8 +229,8 @@ export class GroupReader {
     throw last;
   }
 
-  /** Resolves when the result starts. After an error before that, another replica can be tried. */
-  async #begin(node: NodeId, asked: Fragment, options: FragmentOptions): Promise<Begun> {
+  /** Returns when the result starts. After an error before that, another replica can be tried. */
+  *#begin(node: NodeId, asked: Fragment, options: FragmentOptions): Steps<Begun> {
     const { group, epoch, fragment, confirmWithinMs } = asked;
     const { signal, query = 0 } = options;
     try {
@@ -232,8 +238,8 @@ export class GroupReader {
         node === this.#parts.self
           ? this.#readHere({ group, epoch, fragment, confirmWithinMs, node, query }, signal)
           : this.#readAt(node, asked, options);
-      const messages = opened instanceof Promise ? await opened : opened;
-      return { node, isLeader: confirmWithinMs > 0, first: await poll(messages), rest: messages };
+      const messages = yield* waitFor(opened);
+      return { node, isLeader: confirmWithinMs > 0, first: yield* waitFor(poll(messages)), rest: messages };
     } catch (error) {
       throw hasCode(error, "DISK_CORRUPT") ? metAt(node, error) : error;
     }

@@ -2,13 +2,16 @@ import {
   asRingtideError,
   type Clock,
   type Deadline,
+  drive,
   type GroupNumber,
   groupName,
   hasCode,
   msText,
   type NodeId,
   RingtideError,
+  type Steps,
   sleep,
+  waitFor,
 } from "@ringtide/common";
 import { asClientError } from "./client-error.ts";
 import type { Leaders } from "./leaders.ts";
@@ -81,20 +84,29 @@ export class LeaderCall {
     options: LeaderCallOptions,
     attempt: (node: NodeId, withinMs: number) => Promise<T>,
   ): Promise<T | undefined> {
+    return await drive(this.askInSteps(group, options, (node, withinMs) => waitFor(attempt(node, withinMs))));
+  }
+
+  /** Like `ask`, for attempts that may not have to wait. */
+  *askInSteps<T>(
+    group: GroupNumber,
+    options: LeaderCallOptions,
+    attempt: (node: NodeId, withinMs: number) => Steps<T>,
+  ): Steps<T | undefined> {
     const { deadline, signal, damage = [] } = options;
     const isStrong = options.consistency === "strong";
     const trial = deadline.part(options.withinMs ?? deadline.leftMs * (isStrong ? STRONG_SHARE : MID_SHARE));
     if (damage.length > 0) {
       const afterDamage = { damage, deadline: trial, signal };
-      if (isStrong) await this.#handedOver(group, afterDamage);
-      else if (!(await this.#hasFitLeader(group, afterDamage))) return undefined;
+      if (isStrong) yield this.#handedOver(group, afterDamage);
+      else if (!(yield* waitFor(this.#hasFitLeader(group, afterDamage)))) return undefined;
     }
     const tried = new Tried();
     for (let attempts = 0; !trial.isOver; attempts++) {
       const node = (isStrong ? undefined : this.#lastChance(group, tried)) ?? this.#nextNode(group, attempts);
       if (node === 0) break;
       try {
-        const result = await attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
+        const result = yield* attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
         this.#leaders.remember(group, node);
         return result;
       } catch (error) {
@@ -104,7 +116,7 @@ export class LeaderCall {
         tried.add(node, known);
       }
       if (!isStrong && this.#lastChance(group, tried) === 0) break;
-      await sleep(this.#clock, Math.min(RETRY_PAUSE_MS, trial.leftMs), signal);
+      yield sleep(this.#clock, Math.min(RETRY_PAUSE_MS, trial.leftMs), signal);
     }
     if (!isStrong) return undefined;
     throw new RingtideError(

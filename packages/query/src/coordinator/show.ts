@@ -1,4 +1,4 @@
-import { findPrefix, PathPattern, splitPath } from "@ringtide/common";
+import { findPrefix, lastNodeOf, PathPattern, splitPath } from "@ringtide/common";
 import { isDeviceKey } from "@ringtide/engine";
 import { type ExplainDeletionStatement, type SummaryStatement, seriesIn } from "@ringtide/sql";
 import {
@@ -264,7 +264,7 @@ async function* withNodeTypes(run: QueryRun, pattern: string, children: KeyedRow
 async function* lastNodes({ budget }: QueryRun, paths: KeyedRows): AsyncGenerator<KeyedRow[]> {
   const seen = new Set<string>();
   for await (const some of paths) {
-    const added = Array.from(new Set(some.map(([path]) => splitPath(path).at(-1) ?? "")).difference(seen));
+    const added = Array.from(new Set(some.map(([path]) => lastNodeOf(path))).difference(seen));
     for (const node of added) {
       budget.reserve(NAME_BYTES + 2 * node.length);
       seen.add(node);

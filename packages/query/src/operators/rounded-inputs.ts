@@ -87,17 +87,24 @@ const COMPARES_ROWS: FunctionNames = new Set<FunctionName>([
 
 /** Reports the rounded integers in the input of a step that needs their last digits. */
 export function watchStepInput(rows: Rows, step: Step, run: RoundingContext): Rows {
+  if (!hasDoubles(rows)) return rows;
   return watch(rows, testsOfStep(step, rows.columns), run);
 }
 
 /** Reports the rounded integers in a result, except where the statement asks for a DOUBLE. */
 export function watchResult(rows: Rows, { items }: SelectClauses, run: RoundingContext): Rows {
+  if (!hasDoubles(rows)) return rows;
   const shown = [...new Set(rows.columns.map(({ item }) => item))].filter((item) => {
     const expression = items[item]?.expression;
     return expression?.kind !== "call" || !ignoresDigits(expression);
   });
   const tests = shown.map((item) => ({ item, create: anyValue }));
   return watch(rows, tests, run);
+}
+
+/** Only a DOUBLE can be a rounded integer. */
+function hasDoubles({ columns }: Rows): boolean {
+  return columns.some(({ type }) => type === DataType.DOUBLE);
 }
 
 function watch(rows: Rows, tests: readonly ItemTest[], run: RoundingContext): Rows {

@@ -8,6 +8,7 @@ import {
   type GroupByClock,
   isFixedOffset,
   localToEpochMs,
+  offsetsOf,
   type PathText,
   type SelectItem,
 } from "@ringtide/sql";
@@ -131,20 +132,20 @@ class ClockBoundaries implements Boundaries {
   readonly #zoneAt: (time: bigint) => bigint;
 
   constructor({ interval, offset, zone }: GroupByClock, options: CalendarOptions) {
-    const perMs = TICKS_PER_MS[options.precision];
-    const offsetAt = cachedOffsetsOf(options.zone);
-    const { from, to } = calendarReach(options);
     this.#interval = interval.ticks;
     this.#hasOwnZone = zone !== undefined;
     this.#phase = this.#hasOwnZone ? 0n : offset;
     this.#delay = this.#hasOwnZone ? offset % interval.ticks : 0n;
     this.#isFixed = isFixedOffset(options.zone);
-    this.#week = WEEK_MS * perMs;
-    this.#zoneAt = (time) =>
-      BigInt(offsetAt(Number(floorDivide(earlier(later(time, from), to), perMs))) * 1000) * perMs;
+    this.#week = WEEK_MS * TICKS_PER_MS[options.precision];
+    this.#zoneAt = this.#isFixed ? fixedZoneOf(options) : changingZoneOf(options);
   }
 
   around(time: bigint): readonly [bigint, bigint] {
+    if (this.#isFixed) {
+      const first = this.#startOf(time);
+      return [first, first + this.#interval];
+    }
     // InfluxDB derives the first window from the start of the range alone, even just after a clock change.
     if (this.#hasOwnZone && this.#startOf(time) <= time) return [this.#startOf(time), this.next(time)];
     // Stepping from an earlier window gives the same boundaries wherever the range starts.
@@ -192,6 +193,18 @@ class ClockBoundaries implements Boundaries {
   #isAbsorbed(change: bigint): boolean {
     return -this.#interval < change && change < this.#interval;
   }
+}
+
+function fixedZoneOf({ zone, precision }: CalendarOptions): () => bigint {
+  const offset = BigInt(offsetsOf(zone)(0) * 1000) * TICKS_PER_MS[precision];
+  return () => offset;
+}
+
+function changingZoneOf(options: CalendarOptions): (time: bigint) => bigint {
+  const perMs = TICKS_PER_MS[options.precision];
+  const offsetAt = cachedOffsetsOf(options.zone);
+  const { from, to } = calendarReach(options);
+  return (time) => BigInt(offsetAt(Number(floorDivide(earlier(later(time, from), to), perMs))) * 1000) * perMs;
 }
 
 /** Windows that start on the first day of a month, plus the offset. */

@@ -81,8 +81,8 @@ export function readLiveRequest(request: HttpRequest): LiveRequest {
   return { ...requestOf(given), everyMs: wholeNumber(given, "every_ms", minEveryMs, maxEveryMs) ?? defaultEveryMs };
 }
 
-function withoutCredentials({ query }: HttpRequest): URLSearchParams {
-  return new URLSearchParams([...query].filter(([name]) => !CREDENTIALS.includes(name)));
+function withoutCredentials({ query }: HttpRequest): Iterable<[string, string]> {
+  return [...query].filter(([name]) => !CREDENTIALS.includes(name));
 }
 
 function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
@@ -106,7 +106,11 @@ function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
   };
 }
 
-function add(given: Map<string, string>, parameters: URLSearchParams, path: "/sql" | "/live" = "/sql"): void {
+function add(
+  given: Map<string, string>,
+  parameters: Iterable<[string, string]>,
+  path: "/sql" | "/live" = "/sql",
+): void {
   const known: readonly string[] = path === "/sql" ? PARAMETERS : LIVE_PARAMETERS;
   for (const [name, value] of parameters) {
     if (!known.includes(name)) throw invalid(`${quoted(name)} is not a parameter of ${path}: use ${known.join(", ")}`);

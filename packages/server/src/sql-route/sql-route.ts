@@ -62,7 +62,9 @@ export class SqlRoute implements UserRoute<Caller> {
       protocol: "sql",
       abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
     } as const;
-    return caller.node.sessions.writeGate.runSql(sender, [asked.sql], () => this.run(asked, request, caller, prepared));
+    return await caller.node.sessions.writeGate.runSql(sender, [asked.sql], () =>
+      this.run(asked, request, caller, prepared),
+    );
   }
 
   async run(

@@ -6,6 +6,7 @@ import {
   fixedTargets,
   hasKeyedTargets,
   hasPlaceholder,
+  originalOf,
   type PathText,
   type SelectIntoStatement,
   type SelectStatement,
@@ -49,16 +50,17 @@ export function lists(paths: readonly string[]): readonly Need[] {
   return paths.map((path) => ({ privilege: "READ_TIMESERIES", path, isList: true }));
 }
 
-/** The needs of a query are checked before it runs, and then watched. */
+/** The needs of a query are checked before it runs, and then watched. No parameter changes them. */
 const NEEDS_OF_TREE = new WeakMap<SelectStatement, readonly Need[]>();
 
 function reads(statement: SelectStatement): readonly Need[] {
-  const needs =
-    NEEDS_OF_TREE.get(statement) ??
-    readPaths(statement).flatMap((path) =>
-      new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
-    );
-  NEEDS_OF_TREE.set(statement, needs);
+  const original = originalOf(statement);
+  const known = NEEDS_OF_TREE.get(original);
+  if (known !== undefined) return known;
+  const needs = readPaths(original).flatMap((path) =>
+    new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
+  );
+  NEEDS_OF_TREE.set(original, needs);
   return needs;
 }
 

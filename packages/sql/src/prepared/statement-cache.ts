@@ -111,7 +111,7 @@ export class StatementCache<Tree extends object> {
       shifts.push(offset + literal.length - place.offset - place.length);
     }
     const tree = (entry.copy?.({ nodes, shifts }) ?? entry.tree) as Tree;
-    setPreparedKey(tree, entry);
+    setPreparedKey(tree, entry, entry.tree);
     return tree;
   }
 

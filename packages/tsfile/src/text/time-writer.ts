@@ -45,7 +45,6 @@ export class TimeWriter {
   readonly #unitDigits: number;
   /** The zone's offset on each day, or NaN if it changes on that day. Asking the zone takes microseconds. */
   readonly #dayOffsets = new Map<number, number>();
-  readonly #dates = new Map<number, string>();
   #base = 0n;
   #baseSeconds = 0;
   #baseTicks = 0;
@@ -119,7 +118,7 @@ export class TimeWriter {
     const second = (local - day * DAY_SECONDS) | 0;
     const start = isQuoted ? 1 : 0;
     if (isQuoted) text.setUint8(0, QUOTE);
-    if (day !== this.#localDay) writeAscii(text, start, this.#dateOf(day));
+    if (day !== this.#localDay) writeAscii(text, start, dateOf(day));
     this.#localDay = day;
     let at = writeClock(text, start + DATE_LENGTH, (second / 60) | 0);
     text.setUint8(at, COLON);
@@ -134,16 +133,6 @@ export class TimeWriter {
     if (zoneMinutes !== 0) at = writeClock(text, at, Math.abs(zoneMinutes));
     if (isQuoted) text.setUint8(at++, QUOTE);
     return at;
-  }
-
-  #dateOf(day: number): string {
-    let date = this.#dates.get(day);
-    if (date === undefined) {
-      date = new Date(day * DAY_SECONDS * 1000).toISOString().slice(0, DATE_LENGTH);
-      if (this.#dates.size >= MAX_CACHED_DAYS) this.#dates.clear();
-      this.#dates.set(day, date);
-    }
-    return date;
   }
 
   #zoneSeconds(offsetAt: CalendarSyntax["offsetAt"], seconds: number): number {
@@ -168,6 +157,19 @@ export class TimeWriter {
 }
 
 const DATE_LENGTH = "2026-12-31T".length;
+
+/** All writers share it, because most results are of the same few days. */
+const DATES = new Map<number, string>();
+
+function dateOf(day: number): string {
+  let date = DATES.get(day);
+  if (date === undefined) {
+    date = new Date(day * DAY_SECONDS * 1000).toISOString().slice(0, DATE_LENGTH);
+    if (DATES.size >= MAX_CACHED_DAYS) DATES.clear();
+    DATES.set(day, date);
+  }
+  return date;
+}
 
 function writeAscii(view: DataView, start: number, text: string): number {
   for (let i = 0; i < text.length; i++) view.setUint8(start + i, text.charCodeAt(i));
