@@ -98,6 +98,8 @@ export interface QueryOptions extends SeriesOptions {
   readonly progress?: QueryProgress;
   /** The coordinator's `lastNamesCache`. If omitted, replicas send the series names with every SELECT LAST. */
   readonly lastNames?: ByteCache<unknown> | undefined;
+  /** The coordinator's `tableCopiesCache`. If omitted, remote groups name the devices of their rows in every query. */
+  readonly tableCopies?: ByteCache<unknown> | undefined;
   /** Whether the caller accepts a result with names and points separated (see `ResultSet.lastNames`). */
   readonly takesPoints?: boolean;
   /** Whether the caller needs `sources` with ALIGN BY DEVICE. The query then lists all its series, which takes memory. */

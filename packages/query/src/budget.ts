@@ -44,6 +44,11 @@ export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
   return new ByteCache(allQueriesBytes / 32);
 }
 
+/** Creates the cache for the coordinator's copies of tables of devices, and for the tags that are rendered from them. */
+export function tableCopiesCache(allQueriesBytes: number): ByteCache<unknown> {
+  return new ByteCache(allQueriesBytes / 8);
+}
+
 /** The memory that all fragments on a node share. */
 export class FragmentMemory {
   readonly maxBytes: number;

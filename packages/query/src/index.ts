@@ -20,7 +20,7 @@ export { countSeries } from "./bind/mixed-types.ts";
 export { PlainNames } from "./bind/plain-names.ts";
 export { resolveSelectQuotes } from "./bind/quoted-names.ts";
 export { readPaths } from "./bind/read-paths.ts";
-export { FragmentMemory, lastNamesCache } from "./budget.ts";
+export { FragmentMemory, lastNamesCache, tableCopiesCache } from "./budget.ts";
 export { batchBytes, constantText, passingBytes } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findDeletedSeries, type MatchedSeries } from "./coordinator/explain-deletion.ts";

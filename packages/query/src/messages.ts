@@ -109,7 +109,22 @@ export interface SetsOperation {
    * coordinator keeps. Requires the feature `numberedDevices`.
    */
   readonly maxNameBytes?: number;
+  /** Offers to keep a copy of the group's table of devices, which then replaces those numbers. Requires `maxNameBytes`. */
+  readonly table?: CopiedTable | undefined;
 }
+
+/** What the coordinator has of a group's table of devices. */
+export interface CopiedTable {
+  /** No other table has it, on any node or after a restart. It is 0 if there is no copy. */
+  readonly id: number;
+  /** The copy has this many first rows. */
+  readonly count: number;
+  /** The most memory that a copy may take. */
+  readonly roomBytes: number;
+}
+
+/** What a path takes in a copy, besides its characters. */
+export const COPIED_PATH_BYTES = 48;
 
 /** One pattern of an item of the SELECT clause. */
 export interface SetItem {
@@ -129,15 +144,20 @@ export interface SetsMessage {
   readonly ends: readonly number[];
   /** Names of devices. It may have others than those of the rows, and be the same array in several messages. */
   readonly devices: readonly string[];
+  /** Set if later queries may get the same array of `devices`. It is not encoded. */
+  readonly keepsDevices?: boolean;
   /** Each row's position in `devices`. Both are empty for aggregates. */
   readonly deviceOfRow: Uint32Array;
   readonly batch: ColumnBatch & { readonly times: TimeVector };
   /**
    * Set if the group names each device once. `devices` then follows the `known` ones of its earlier messages, and
    * `deviceOfRow` counts those too. `tags` has a row for each of `devices`, and the columns that `batch` then lacks.
+   *
+   * With `tableId`, the numbers are the rows of that table, and `tags` is empty because the paths have them. The paths
+   * that the coordinator's copy lacks come first, in messages without sets.
    */
-  readonly numbering?: { readonly known: number; readonly tags: ColumnBatch };
-  /** A local group with many sets refers to their values in its selection. */
+  readonly numbering?: { readonly known: number; readonly tags: ColumnBatch; readonly tableId?: number | undefined };
+  /** The values of the sets in the selection of a local group that has many, or in the copy of a remote group's table. */
   readonly setTags?: PartitionTags | undefined;
 }
 

@@ -1,17 +1,17 @@
 /* The driver of a query: it binds and plans the statement, runs the plan, and adds advice. */
 
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, drive, type Steps, waitFor } from "@ringtide/common";
 import type { ExplainStatement } from "@ringtide/sql";
 import { type ColumnBatch, typedAs } from "@ringtide/tsfile";
 import { runWithHints } from "./advice/hints.ts";
 import { notedBatches } from "./advice/notes.ts";
-import { NOTES_OBSERVER, runWithNotes } from "./advice/observer.ts";
+import { NOTES_OBSERVER } from "./advice/observer.ts";
 import { notesOnFindings } from "./advice/warnings.ts";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "./api.ts";
 import { Binder } from "./bind/binder.ts";
 import { hasNeedlessQuotes, resolveQuotes } from "./bind/quoted-names.ts";
 import { throwIfAborted } from "./budget.ts";
-import { hasTagSets, runPlan, sharesColumns } from "./coordinator/execute.ts";
+import { hasTagSets, runPlanInSteps, sharesColumns } from "./coordinator/execute.ts";
 import { explain, WatchedSteps } from "./coordinator/explain.ts";
 import { closingBatches, QueryRun } from "./coordinator/reply.ts";
 import { show } from "./coordinator/show.ts";
@@ -44,7 +44,7 @@ async function execute(statement: QueryStatement, cluster: QueryCluster, options
   const traces = options.traces === true;
   if (statement.kind !== "select" && statement.kind !== "explain") {
     const run = new QueryRun(cluster, options, traces);
-    return await inRun(run, () => show(run, statement));
+    return await inRun(run, () => waitFor(show(run, statement)));
   }
   const explained = statement.kind === "explain" ? statement : undefined;
   const binder = new Binder(
@@ -57,7 +57,8 @@ async function execute(statement: QueryStatement, cluster: QueryCluster, options
     const run = new QueryRun(cluster, binder.options, traces || explained?.analyze === true);
     let result: QueryResult;
     try {
-      result = await inRun(run, (steps) => runSelect(run, binder, explained, steps));
+      const opening = inRun(run, (steps) => runSelect(run, binder, explained, steps));
+      result = opening instanceof Promise ? await opening : opening;
     } catch (error) {
       await binder.learnFrom(error);
       continue;
@@ -80,13 +81,17 @@ async function keepIfComplete(result: QueryResult, binder: Binder): Promise<bool
 type OpenResult = ResultSet & Pick<QueryResult, "sources">;
 
 /** Closes the run if it fails before it has a result. */
-async function inRun(run: QueryRun, open: (steps: WatchedSteps) => Promise<OpenResult>): Promise<QueryResult> {
+function inRun(run: QueryRun, open: (steps: WatchedSteps) => Steps<OpenResult>): QueryResult | Promise<QueryResult> {
+  return drive(openOrClose(run, open), run.pacer);
+}
+
+function* openOrClose(run: QueryRun, open: (steps: WatchedSteps) => Steps<OpenResult>): Steps<QueryResult> {
   const { deadline, signal } = run.options;
   const steps = new WatchedSteps(deadline.clock);
   try {
     throwIfAborted(signal);
     return {
-      ...(await open(steps)),
+      ...(yield* open(steps)),
       notes: run.notes,
       revisedFrom: () => run.findings.all.flatMap(({ kind, time }) => (kind === METER_REVISION ? time : [])),
       bufferedBytes: () => run.budget.usedBytes,
@@ -94,26 +99,25 @@ async function inRun(run: QueryRun, open: (steps: WatchedSteps) => Promise<OpenR
       steps: () => steps.figures,
     };
   } catch (error) {
-    await run.close();
+    yield run.close();
     throwIfAborted(signal);
     throw asRingtideError(error);
   }
 }
 
-async function runSelect(
+function* runSelect(
   run: QueryRun,
   binder: Binder,
   explained: ExplainStatement | undefined,
   steps: WatchedSteps,
-): Promise<OpenResult> {
+): Steps<OpenResult> {
   const { traces, takesSets, takesDevices, listsDevices, mixesDevices } = run.options;
-  const { select, plan, needsHints } = preparedQuery(binder, run) ?? (await planQuery(binder, run));
-  const planned = await (explained !== undefined || traces === true
-    ? runPlan(run, plan, NOTES_OBSERVER, steps)
-    : needsHints
-      ? runWithHints(run, binder, plan)
-      : runWithNotes(run, plan));
-  if (explained !== undefined) return await explain(run, explained, steps, plan, planned);
+  const { select, plan, needsHints } = preparedQuery(binder, run) ?? (yield* waitFor(planQuery(binder, run)));
+  const watched = explained !== undefined || traces === true ? steps : undefined;
+  const planned = yield* needsHints && watched === undefined
+    ? waitFor(runWithHints(run, binder, plan))
+    : runPlanInSteps(run, plan, NOTES_OBSERVER, watched);
+  if (explained !== undefined) return yield* waitFor(explain(run, explained, steps, plan, planned));
   const { partitionKey, answer } = plan;
   const hasSets = hasTagSets({ select, plan });
   const returnsPartitions =
@@ -123,7 +127,7 @@ async function runSelect(
   let rows = addWindowEnds(checked, select, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
   if (hasSets && run.rules.hasNotes && (!returnsPartitions || listsDevices === true))
-    rows = { ...rows, batches: await notedBatches(run, select, rows) };
+    rows = { ...rows, batches: yield* notedBatches(run, select, rows) };
   if (partitionKey !== undefined && !returnsPartitions && rows.foundNothing !== true)
     rows = addKeyColumns(rows, partitionKey, answer.timesOrdered && mixesDevices !== true, run.pacer);
   const { columns, batches, foundNothing, last } = rows;

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { encodedMessage, RingtideError } from "@ringtide/common";
 import {
   blockBatch,
   type ColumnBatch,
@@ -155,7 +155,7 @@ describe("messages", () => {
       type: DOUBLE,
       patterns: [0, 2],
     }));
-    const messages = [...encodeSeries(series)].map(decodeMessage);
+    const messages = [...encodeSeries(series)].map(encodedMessage).map(decodeMessage);
     expect(messages.length).toBeGreaterThan(1);
     expect(messages.flatMap((message) => (message.kind === "series" ? message.series : []))).toEqual(series);
     expect(messages.map((message) => message.kind === "series" && message.last)).toEqual([

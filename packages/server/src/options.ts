@@ -37,7 +37,7 @@ export function clusterOptions(
   }: Omit<NodeOptions, "signal">,
   queryMemory: FragmentMemory,
 ): ClusterOptions {
-  const host = { clock: ports.clock, memory: queryMemory, threads: others.scans };
+  const host = { clock: ports.clock, memory: queryMemory, threads: others.scans, random: ports.random };
   return {
     ports,
     ...directoryOptions(config, home),

@@ -21,6 +21,7 @@ import {
   type QueryResult,
   type QueryStatement,
   type SeriesOptions,
+  tableCopiesCache,
 } from "@ringtide/query";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
@@ -230,7 +231,7 @@ type ResultForms = Pick<
 /** The options that follow from the node and the session. */
 type QuerySettings = Pick<
   QueryOptions,
-  "precision" | "zone" | "rules" | "maxMemoryBytes" | "clusterVersion" | "user" | "lastNames"
+  "precision" | "zone" | "rules" | "maxMemoryBytes" | "clusterVersion" | "user" | "lastNames" | "tableCopies"
 >;
 
 interface BegunQuery {
@@ -261,6 +262,7 @@ export class Queries {
   readonly #clock: Clock;
   readonly #gate: QueryGate;
   readonly #lastNames: ByteCache<unknown>;
+  readonly #tableCopies: ByteCache<unknown>;
   readonly running: RunningQueries;
   /** If true, every query is logged with its statistics. */
   traces = false;
@@ -270,6 +272,7 @@ export class Queries {
     this.#clock = withLateTimers(options.clock);
     this.#gate = gate;
     this.#lastNames = lastNamesCache(options.allQueriesMemoryBytes);
+    this.#tableCopies = tableCopiesCache(options.allQueriesMemoryBytes);
     this.running = new RunningQueries(options.cluster.self, options);
     options.cluster.queries.own = this.running;
   }
@@ -430,7 +433,16 @@ export class Queries {
     const { cluster, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
     const user = supports(cluster.metaState, "fragmentUsers") ? principal.name : undefined;
     const { clusterVersion } = cluster.metaState;
-    return { precision, zone, rules: dialect.rules, maxMemoryBytes, clusterVersion, user, lastNames: this.#lastNames };
+    return {
+      precision,
+      zone,
+      rules: dialect.rules,
+      maxMemoryBytes,
+      clusterVersion,
+      user,
+      lastNames: this.#lastNames,
+      tableCopies: this.#tableCopies,
+    };
   }
 
   async #waitForSlot({ session, request }: AskedQuery, time: QueryTime, signal: AbortSignal): Promise<QueryPlace> {

@@ -59,6 +59,8 @@ it.each([
   ["joined-runs-descend", "packages/query/test/shared-cells.test.ts", "their own times"],
   ["new-devices-rank-last", NUMBERED, "by path"],
   ["resumed-read-keeps-old-numbers", NUMBERED, "a resumed read"],
+  ["copy-of-another-table-extended", NUMBERED, "a copied table"],
+  ["copied-table-lacks-stored-tags", NUMBERED, "a copied table"],
   ["chunk-overwritten-before-it-is-sent", "packages/http/test/server.test.ts", "as identity"],
 ])("the tests of reads find the injected bug %s", async (name, file, test) => {
   await expectTestToCatch(name, file, test);

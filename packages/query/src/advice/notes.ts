@@ -1,4 +1,4 @@
-import { PathPattern, parentOf } from "@ringtide/common";
+import { PathPattern, parentOf, poll, type Steps, waitFor } from "@ringtide/common";
 import { type PathText, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
@@ -176,17 +176,17 @@ async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: rea
  * Adds notes about names that no device has, which would otherwise only show as nulls or as an empty result. It reads
  * the first batch, and asks the groups for names only if that batch gives a reason to. Returns all batches.
  */
-export async function notedBatches(
+export function* notedBatches(
   run: QueryRun,
   select: BoundSelect,
   { columns, batches }: Rows,
-): Promise<AsyncGenerator<ColumnBatch>> {
-  const first = await batches.next();
+): Steps<AsyncGenerator<ColumnBatch>> {
+  const first = yield* waitFor(poll(batches));
   const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
-  const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
+  const hasAllSeries = run.seriesCount > 0 && columns.every(({ isMissing }) => isMissing !== true);
   const hasAllKeys = set !== undefined && (select.partitionBy.length === 0 || !valuesOfSet(set).includes(""));
   if (!hasAllSeries || !hasAllKeys || select.parameters.tagCondition === undefined)
-    await noteNamesOfSets(run, select, set, hasAllSeries);
+    yield noteNamesOfSets(run, select, set, hasAllSeries);
   return withFirst(first, batches);
 }
 

@@ -1,4 +1,4 @@
-import { type GroupNumber, supports } from "@ringtide/common";
+import { drive, type GroupNumber, type Steps, waitFor } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { joinsRows } from "../expressions/operands.ts";
@@ -47,7 +47,7 @@ import { ListedGroups } from "./listed-groups.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
-import { readSets } from "./merge-sets.ts";
+import { readSets, setsOperationFor } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { checkTestedNames } from "./missing-paths.ts";
 import type { PlanRows, StepObserver } from "./observer.ts";
@@ -137,20 +137,32 @@ export async function runPlan(
   watched?: WatchedSteps,
   input?: PlanRows,
 ): Promise<PlanRows> {
+  return await drive(runPlanInSteps(query, plan, observer, watched, input), query.pacer);
+}
+
+/** Like `runPlan`. A small query on a local replica never waits. */
+export function* runPlanInSteps(
+  query: QueryRun,
+  plan: RowsPlan,
+  observer: StepObserver,
+  watched?: WatchedSteps,
+  input?: PlanRows,
+): Steps<PlanRows> {
   const { source, merge, streaming } = plan;
   const { budget, pacer, notes, findings } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
-  if (pacer.isDue) await pacer.pace();
-  const replies = streaming && (await openFewColumns(query, plan, streaming));
+  yield;
+  const replies = streaming && (yield* waitFor(openFewColumns(query, plan, streaming)));
   const streamed =
     streaming !== undefined && replies === undefined
-      ? await streamFleet(query, plan, streaming, observer, watched)
+      ? yield* waitFor(streamFleet(query, plan, streaming, observer, watched))
       : undefined;
   const lastStreamed = streamed && streaming?.lastStep;
   const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
-  const { found, ...merged } = await (merge.by === "results"
-    ? runInputs(query, merge, observer, watched)
-    : (input ?? streamed ?? readGroups(query, plan, replies)));
+  const { found, ...merged } =
+    merge.by === "results"
+      ? yield* waitFor(runInputs(query, merge, observer, watched))
+      : (input ?? streamed ?? (yield* mergeGroups(query, plan, replies)));
   if (source.assumesFlat === true) checkFlat(source, found);
   const inOrder: StepContext["inOrder"] = source.rules.order ?? ((series) => series);
   const readsSubquery = merge.by === "results";
@@ -174,9 +186,9 @@ export async function runPlan(
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     if (mayRound) rows = watchStepInput(rows, step, run);
     const observed = observer.beforeStep(rows, step, run);
-    rows = observed instanceof Promise ? await observed : observed;
+    rows = observed instanceof Promise ? yield* waitFor(observed) : observed;
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
-    rows = output instanceof Promise ? await output : output;
+    rows = output instanceof Promise ? yield* waitFor(output) : output;
     if (watched !== undefined) rows = watched.watch(rows, step);
     aligned = rows.aligned ?? aligned;
   }
@@ -208,7 +220,8 @@ async function runInputs(
   const groups = ListedGroups.of(query, merge);
   for (const input of merge.inputs) {
     const { select, plan } = input;
-    const merged = input === groups?.reading ? await groups.read((own) => openGroups(query, own)) : undefined;
+    const merged =
+      input === groups?.reading ? await groups.read((own) => query.openSelect(fragmentsOf(query, own))) : undefined;
     const listed = input === groups?.listing ? groups.rows() : undefined;
     const rows = listed ?? addWindowEnds(await runPlan(query, plan, observer, watched, merged), select, plan.source);
     // InfluxQL has resolved the names itself.
@@ -237,10 +250,7 @@ function fragmentFor(
   const { source, merge, descending } = plan;
   if (merge.by === "tag set") {
     const { predicate, pathTags } = source;
-    // The names of all groups may take a quarter of the memory.
-    const maxNameBytes = Math.floor(query.options.maxMemoryBytes / 4 / source.groups.length);
-    const isNumbered = supports(query.options, "numberedDevices") && query.cluster.isLocal?.(group) !== true;
-    const operation = isNumbered ? { ...merge.operation, maxNameBytes } : merge.operation;
+    const operation = setsOperationFor(query, source, merge.operation, group);
     return { ...plainFragment(query, source, operation), predicate, descending, pathTags, ...heldPartOf(plan) };
   }
   const isLast = plan.steps.some(({ kind }) => kind === "last");
@@ -293,29 +303,39 @@ async function openFewColumns(
   return (await query.openIfFits(fragments))?.replies;
 }
 
-function openGroups(query: QueryRun, plan: RowsPlan, last?: LastMerge): Promise<GroupReply[]> {
-  return query.openSelect(new Map(plan.source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])));
+function fragmentsOf(query: QueryRun, plan: RowsPlan, last?: LastMerge): ReadonlyMap<GroupNumber, FragmentRequest> {
+  return new Map(plan.source.groups.map((group) => [group, fragmentFor(query, plan, group, last)]));
+}
+
+async function readGroups(query: QueryRun, plan: RowsPlan): Promise<PlanRows> {
+  return await drive(mergeGroups(query, plan, undefined), query.pacer);
 }
 
 /** Sends the fragments unless they are `opened` already, and merges the responses. */
-async function readGroups(query: QueryRun, plan: RowsPlan, opened?: readonly GroupReply[]): Promise<PlanRows> {
+function* mergeGroups(query: QueryRun, plan: RowsPlan, opened: readonly GroupReply[] | undefined): Steps<PlanRows> {
   const { source } = plan;
   const last = LastMerge.of(query, plan);
-  const replies = opened ?? (await openGroups(query, plan, last));
+  const replies = opened ?? (yield* query.openSelectInSteps(fragmentsOf(query, plan, last)));
   if (plan.merge.by === "tag set") return { found: [], ...readSets(query, plan, plan.merge, replies) };
   if (plan.merge.by === "device") {
-    const devices = await mergeDevices(query, replies);
+    const devices = yield* waitFor(mergeDevices(query, replies));
     // Devices often lack some measurements, so report an unknown path only if no item has a match.
     if (devices.length === 0) checkFound(withOneItem(source), []);
     const runs = streamsDevices(query, plan) && { runs: mergeRuns(replies) };
-    return { found: await foundBy(query, source, devices), columns: [], batches: noBatches(), devices, ...runs };
+    return {
+      found: yield* waitFor(foundBy(query, source, devices)),
+      columns: [],
+      batches: noBatches(),
+      devices,
+      ...runs,
+    };
   }
   const found = findSeries(
     source,
     replies.map(({ series }) => series),
   );
   checkFound(source, found);
-  if (last !== undefined) return { found, columns: [], ...(await last.merge(replies)) };
+  if (last !== undefined) return { found, columns: [], ...(yield* waitFor(last.merge(replies))) };
   if (plan.merge.by === "path") return { found, columns: [], batches: mergePaths(replies, query.pacer) };
   return { found, ...mergeTimes(query, plan, replies) };
 }

@@ -1,9 +1,18 @@
-import { DrivenStream, RingtideError } from "@ringtide/common";
+import { DrivenStream, type GroupNumber, PathPattern, parentOf, RingtideError, supports } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { type NameStyle, nameOfItem } from "../expressions/name.ts";
 import { finishPartials, mergePartials, partsOf } from "../functions/aggregates.ts";
-import type { PlannedItem, ResolvedSeries, RowColumn, Rows, RowsPlan, SetsMerge } from "../model.ts";
+import type {
+  PlannedItem,
+  ResolvedSeries,
+  RowColumn,
+  Rows,
+  RowsPlan,
+  SetsMerge,
+  SetsOperation,
+  Source,
+} from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
 import { checkParts, type RoundingContext, recordLargeIntegers } from "../operators/common-type.ts";
 import { SetLayout, type SetMeasurement } from "../operators/set-layout.ts";
@@ -11,8 +20,30 @@ import type { PartitionedBatch } from "../partitions.ts";
 import { tagIn } from "../plan/sets.ts";
 import { comparePaths, isExact } from "../series.ts";
 import { tagOperand } from "../set-batch.ts";
+import { choiceKey } from "../wire/fragment.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 import { type MergedRows, mergeSets } from "./set-merger.ts";
+import { TableCopyUse } from "./table-copies.ts";
+
+/** Tells a remote group how to name the devices of its rows. */
+export function setsOperationFor(
+  { cluster, options }: QueryRun,
+  { groups, patterns }: Source,
+  operation: SetsOperation,
+  group: GroupNumber,
+): SetsOperation {
+  const hasDevices = operation.items[0]?.name === undefined;
+  if (!hasDevices || !supports(options, "numberedDevices") || cluster.isLocal?.(group) === true) return operation;
+  const { maxMemoryBytes, tableCopies } = options;
+  // The names of all groups may take a quarter of the memory.
+  const maxNameBytes = Math.floor(maxMemoryBytes / 4 / groups.length);
+  if (tableCopies === undefined) return { ...operation, maxNameBytes };
+  // The cache accounts for the copies. Those that it evicts while the query runs take at most half of the query's memory.
+  const roomBytes = Math.floor(Math.min(tableCopies.maxBytes, maxMemoryBytes / 2) / groups.length);
+  const devices = new Set(patterns.map((pattern) => parentOf(new PathPattern(pattern).nodes)));
+  const scope = JSON.stringify([Array.from(devices), cluster.visible]);
+  return { ...operation, maxNameBytes, table: new TableCopyUse(tableCopies, group, scope, roomBytes) };
+}
 
 /** Merges the groups' responses to a plan of `setRows`, and derives the columns from the series that they name. */
 export function readSets(
@@ -21,7 +52,7 @@ export function readSets(
   read: SetsMerge,
   replies: readonly GroupReply[],
 ): Rows {
-  const { items, tags, maxRows, reversesSets } = read.operation;
+  const { items, keys, tags, maxRows, reversesSets } = read.operation;
   const tagKeys = read.items.map(({ expression }) => tagIn(expression));
   const numbers = tagKeys.flatMap((key, item) => (key === undefined ? [item] : []));
   const named = replies.flatMap(({ series }) => series).sort((a, b) => comparePaths(a.path, b.path));
@@ -53,7 +84,22 @@ export function readSets(
   const hasPartials = items[0]?.name !== undefined;
   const beforeConversion = (values: Column, at: number): void =>
     recordLargeIntegers(values, layout.columns[at], run.findings);
-  const plan = { descending, reversesSets, maxRows, hasPartials, types: typesOf(layout), tags, beforeConversion };
+  const keptRanks = () => {
+    const { tableCopies: cache } = run.options;
+    return (
+      cache && { cache, key: `ranks ${JSON.stringify([source.patterns, choiceKey(source), keys, tags, descending])}` }
+    );
+  };
+  const plan = {
+    descending,
+    reversesSets,
+    maxRows,
+    hasPartials,
+    types: typesOf(layout),
+    tags,
+    beforeConversion,
+    keptRanks,
+  };
   const context = { source, findings: run.findings };
   const merging = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs, context));
   return { columns: outputs.map(({ column }) => column), batches: new DrivenStream(merging, run.pacer) };

@@ -130,10 +130,19 @@ export class QueryRun {
 
   /** Starts the fragments in their groups, and resolves when every group has listed its series. */
   async openSelect(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Promise<GroupReply[]> {
+    return await drive(this.openSelectInSteps(fragments), this.pacer);
+  }
+
+  *openSelectInSteps(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Steps<GroupReply[]> {
     const replies = this.open(fragments);
-    const listings = replies.map((reply) => reply.readSeries());
-    await (listings.length === 1 ? listings[0] : Promise.all(listings));
+    // The failure of one group must not wait for the response of another.
+    if (replies.length === 1) yield* (replies[0] as GroupReply).readSeries();
+    else yield Promise.all(replies.map((reply) => this.#readSeriesOf(reply)));
     return replies;
+  }
+
+  async #readSeriesOf(reply: GroupReply): Promise<void> {
+    await drive(reply.readSeries(), this.pacer);
   }
 
   /**
@@ -158,7 +167,7 @@ export class QueryRun {
       if (!hasCode(error, "QUERY_TOO_LARGE", "SQL_SEMANTIC")) throw error;
       refusals.push(error);
     };
-    await Promise.all(replies.map((reply) => reply.readSeries().catch(onError)));
+    await Promise.all(replies.map((reply) => this.#readSeriesOf(reply).catch(onError)));
     if (refusals.length === 0) return { replies, discard };
     discard();
     for (const error of refusals) if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
@@ -212,12 +221,17 @@ export class QueryRun {
     return this.cluster.askLater?.(attempt) ?? attempt(this.cluster);
   }
 
+  /** The number of series that the groups have selected. */
+  get seriesCount(): number {
+    return this.#replies.reduce((total, { series, seriesCount }) => total + (seriesCount ?? series.length), 0);
+  }
+
   /** What the groups have sent so far. */
   get received(): Received {
     const { receivedBytes, blocks } = this.#replies.reduce(addTraffic, this.#followUps);
     return {
       groups: new Set(this.#replies.map(({ group }) => group)).size,
-      series: this.#replies.reduce((total, { series, seriesCount }) => total + (seriesCount ?? series.length), 0),
+      series: this.seriesCount,
       bytes: receivedBytes,
       blocks: this.countsBlocks ? blocks : undefined,
     };
@@ -265,6 +279,7 @@ function unlessClosed(error: unknown): void {
 /** One group's response, with a check that each message is of the expected kind. */
 export class GroupReply {
   readonly group: GroupNumber;
+  readonly operation: Operation;
   /** The number of selected series, if the group names only some. */
   seriesCount: number | undefined;
   readonly #stream: GroupStream;
@@ -276,6 +291,7 @@ export class GroupReply {
 
   constructor(group: GroupNumber, run: StreamingRun, fragment: Fragment) {
     this.group = group;
+    this.operation = fragment.operation;
     this.#stream = new GroupStream(run, group, fragment);
     this.#pacer = run.pacer;
     this.#namesColumns = fragment.operation.kind === "aggregate";
@@ -299,9 +315,9 @@ export class GroupReply {
     return this.#stream.blocks;
   }
 
-  async readSeries(): Promise<void> {
+  *readSeries(): Steps<void> {
     for (;;) {
-      const message = await drive(this.#stream.next("series"), this.#pacer);
+      const message = yield* this.#stream.next("series");
       if (message === undefined) {
         throw new RingtideError(
           "FRAME_MALFORMED",
@@ -310,7 +326,7 @@ export class GroupReply {
       }
       this.seriesCount = message.total;
       if (message.last) return;
-      await this.#pacer.pace();
+      yield;
     }
   }
 

@@ -1,13 +1,16 @@
 /* The devices of the rows of tag sets, as numbers: their names and tags, and the order of their names across groups. */
 
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, withRoom } from "@ringtide/common";
 import { type DeviceTags, TagColumn, type TaggedRows, valuesIn } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { batchBytes } from "../columns.ts";
 import { GrowingOrder } from "../growing-order.ts";
-import type { SetsMessage } from "../model.ts";
+import type { PartitionTags } from "../messages.ts";
+import type { SetsMessage, SetsOperation } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import type { Work } from "../work.ts";
+import type { GroupReply } from "./reply.ts";
+import { TableCopyUse } from "./table-copies.ts";
 
 /** A string and its entry in a list, besides its characters. */
 const TEXT_BYTES = 40;
@@ -67,14 +70,20 @@ class NamedDevices implements DeviceTags {
 /** Completes the messages of a group that names each device only once, so that they look like those of a local one. */
 export class ReceivedDevices {
   readonly #group: number;
+  readonly #table: TableCopyUse | undefined;
+  /** The keys of the sets, if their values are the tags of their devices. */
+  readonly #setKeys: readonly string[] | undefined;
   readonly #keys: readonly string[];
   readonly #budget: MemoryBudget;
   readonly #cache: RenderedTags;
   #named: NamedDevices | undefined;
   #chargedBytes = 0;
 
-  constructor(group: number, keys: readonly string[], budget: MemoryBudget, cache: RenderedTags) {
+  constructor({ group, operation }: GroupReply, keys: readonly string[], budget: MemoryBudget, cache: RenderedTags) {
     this.#group = group;
+    const { table, keys: setKeys, isForTagGroups } = operation as SetsOperation;
+    this.#table = table instanceof TableCopyUse ? table : undefined;
+    this.#setKeys = isForTagGroups === true || setKeys.length === 0 ? undefined : setKeys;
     this.#keys = keys;
     this.#budget = budget;
     this.#cache = cache;
@@ -83,7 +92,8 @@ export class ReceivedDevices {
   complete(message: SetsMessage): SetsMessage {
     const { sets, ends, deviceOfRow, batch, numbering } = message;
     if (numbering === undefined) return message;
-    const { known, tags } = numbering;
+    const { known, tags, tableId } = numbering;
+    if (tableId !== undefined) return this.#completeFromCopy(message, tableId, known);
     const keys = this.#keys;
     // Every response begins with no known devices, so a resumed one cannot use the numbers of another replica.
     const named = known === 0 ? new NamedDevices((this.#named?.id ?? 0) + 1, keys) : this.#named;
@@ -107,6 +117,26 @@ export class ReceivedDevices {
     return { kind: "sets", sets, ends, devices: named.names, deviceOfRow, batch: { ...batch, columns } };
   }
 
+  #completeFromCopy(message: SetsMessage, tableId: number, known: number): SetsMessage {
+    const { sets, ends, devices, deviceOfRow, batch } = message;
+    if (this.#table === undefined)
+      throw new RingtideError("FRAME_MALFORMED", `group ${this.#group} sent rows of a table that was not asked for`);
+    if (devices.length > 0) this.#table.add(tableId, known, devices);
+    const rows = this.#table.rowsOf(tableId, known, deviceOfRow);
+    const columns = [...batch.columns, ...this.#keys.map((key) => new TagColumn(rows, key))];
+    const setTags = this.#setKeys && tagsOfFirstRows(rows, ends, this.#setKeys);
+    return {
+      kind: "sets",
+      sets,
+      ends,
+      devices: rows.tags.paths,
+      keepsDevices: true,
+      deviceOfRow,
+      batch: { ...batch, columns },
+      setTags,
+    };
+  }
+
   release(): void {
     this.#charge(0);
   }
@@ -119,52 +149,59 @@ export class ReceivedDevices {
   }
 }
 
-/** The tags of the devices of all groups. Device d of group g has the number d × groups + g. */
-export class MergedTags {
-  readonly #cache: RenderedTags;
-  #lists: (DeviceTags | undefined)[];
-  #id = 0;
-
-  constructor(groups: number, cache: RenderedTags) {
-    this.#cache = cache;
-    this.#lists = new Array<DeviceTags | undefined>(groups).fill(undefined);
+/** Returns undefined if a set has no row. */
+function tagsOfFirstRows(
+  rows: TaggedRows,
+  ends: readonly number[],
+  keys: readonly string[],
+): PartitionTags | undefined {
+  const deviceOfRow = new Uint32Array(ends.length);
+  for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number) {
+    if (ends[at] === start) return undefined;
+    deviceOfRow[at] = rows.deviceOfRow[start] as number;
   }
+  return { rows: { ...rows, deviceOfRow }, keys };
+}
 
-  /** Sets the list that a group's numbers refer to. Earlier rows keep theirs. */
-  use(group: number, list: DeviceTags): void {
-    const before = this.#lists[group];
-    if (before === list) return;
-    if (before !== undefined) this.#id++;
-    this.#lists = this.#lists.with(group, list);
-  }
-
-  rowsOf(deviceOfRow: Uint32Array): TaggedRows {
-    const lists = this.#lists;
-    const groups = lists.length;
-    const tags: DeviceTags = {
-      id: this.#id,
-      count: groups * Math.max(...lists.map((list) => list?.count ?? 0)),
-      value: (device, key) => lists[device % groups]?.value(Math.floor(device / groups), key),
-    };
-    return { tags, deviceOfRow, cache: this.#cache, cacheKey: "all groups" };
-  }
+/**
+ * Returns the tags of rows of several groups, in which device d of group g has the number d × groups + g. Their texts
+ * outlive the query if those of all groups do.
+ */
+export function mergedTags(
+  ofGroups: readonly (TaggedRows | undefined)[],
+  deviceOfRow: Uint32Array,
+  rendered: RenderedTags,
+): TaggedRows {
+  if (ofGroups.length === 1) return { ...(ofGroups[0] as TaggedRows), deviceOfRow };
+  const lists = ofGroups.map((rows) => rows?.tags);
+  const groups = lists.length;
+  const tags: DeviceTags = {
+    id: lists.map((list) => list?.id).join(),
+    count: groups * Math.max(...lists.map((list) => list?.count ?? 0)),
+    value: (device, key) => lists[device % groups]?.value(Math.floor(device / groups), key),
+  };
+  const caches = ofGroups.flatMap((rows) => rows?.cache ?? []);
+  const cache = caches.includes(rendered) ? rendered : (caches[0] ?? rendered);
+  return { tags, deviceOfRow, cache, cacheKey: JSON.stringify(ofGroups.map((rows) => rows?.cacheKey)) };
 }
 
 /** Beyond this many devices, ranking starts again, because each message with new ones renumbers all. */
 const MAX_RANKED = 131_072;
 
 /** The rows [from, to) of a message. */
-export interface SetRows {
+interface SetRows {
   readonly message: SetsMessage;
   readonly from: number;
   readonly to: number;
 }
 
-/** Orders the devices of one set by name, so that rows with equal times are merged by comparing integers. */
+/** A device's entries in the lists of `DeviceRanks`. The lists of names account for its name. */
+const RANKED_BYTES = 32;
+
+/** Orders devices by name, so that rows with equal times are merged by comparing integers. Queries may share it. */
 export class DeviceRanks {
-  /** For each list of names, the position of its devices in `#names`. */
-  readonly #entries = new Map<readonly string[], Map<number, number>>();
-  readonly #entriesOfRows = new WeakMap<SetsMessage, Uint32Array>();
+  /** For each list of names, the position of its devices in `#names` plus 1, or 0. */
+  readonly #entries = new Map<readonly string[], Uint32Array>();
   readonly #names: string[] = [];
   readonly #order = new GrowingOrder((a, b) => comparePaths(this.#names[a] as string, this.#names[b] as string));
   #ranks = new Uint32Array(0);
@@ -175,37 +212,32 @@ export class DeviceRanks {
     return this.#names.length <= MAX_RANKED && this.#entries.keys().every(isCurrent);
   }
 
-  /** The rank of each entry. It changes with `add`. */
-  get ranks(): Uint32Array {
-    return this.#ranks;
+  get sizeBytes(): number {
+    return this.#entries.values().reduce((sum, list) => sum + list.byteLength, RANKED_BYTES * this.#names.length);
   }
 
-  /** Ranks the devices of these rows, and returns for each message the entries of its rows. */
-  *add(parts: readonly SetRows[]): Work<Uint32Array[]> {
-    const entries = parts.map((part) => this.#entriesOfRows.get(part.message) ?? this.#list(part));
-    if (this.#names.length === this.#ranks.length) return entries;
+  /** Returns the rank of each entry that `entriesOf` has returned so far. */
+  *ranks(): Work<Uint32Array> {
+    if (this.#names.length === this.#ranks.length) return this.#ranks;
     const order = yield* this.#order.of(this.#names.length);
     const ranks = new Uint32Array(order.length);
     for (let rank = 0; rank < order.length; rank++) ranks[order[rank] as number] = rank;
-    this.#ranks = ranks;
-    return entries;
+    // Another query may have ranked more during a pause.
+    if (ranks.length > this.#ranks.length) this.#ranks = ranks;
+    return ranks;
   }
 
-  #list({ message, from, to }: SetRows): Uint32Array {
+  /** Returns the entry of each of these rows, at the row's position. */
+  entriesOf({ message, from, to }: SetRows): Uint32Array {
     const { devices, deviceOfRow } = message;
-    const ofDevices = this.#entries.get(devices) ?? new Map<number, number>();
+    const ofDevices = withRoom(this.#entries.get(devices) ?? new Uint32Array(0), devices.length);
+    this.#entries.set(devices, ofDevices);
     const entries = new Uint32Array(to);
     for (let row = from; row < to; row++) {
       const device = deviceOfRow[row] as number;
-      let entry = ofDevices.get(device);
-      if (entry === undefined) {
-        entry = this.#names.push(devices[device] as string) - 1;
-        ofDevices.set(device, entry);
-      }
-      entries[row] = entry;
+      ofDevices[device] ||= this.#names.push(devices[device] as string);
+      entries[row] = (ofDevices[device] as number) - 1;
     }
-    this.#entries.set(devices, ofDevices);
-    this.#entriesOfRows.set(message, entries);
     return entries;
   }
 }

@@ -1,6 +1,6 @@
 /* Merges the groups' rows of tag sets by set, time and device. */
 
-import { drive, RingtideError, type Steps, type Stream } from "@ringtide/common";
+import { type ByteCache, drive, RingtideError, type Steps, type Stream } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -23,7 +23,7 @@ import { comparePaths } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
 import type { Work } from "../work.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
-import { DeviceRanks, MergedTags, ReceivedDevices, RenderedTags } from "./set-devices.ts";
+import { DeviceRanks, mergedTags, ReceivedDevices, RenderedTags } from "./set-devices.ts";
 
 /** The response of one group, and where it has the merged columns. */
 interface GroupSets {
@@ -41,6 +41,8 @@ interface MergePlan extends Pick<SetsOperation, "maxRows" | "reversesSets" | "ta
   /** True if the rows are partial aggregates, so that those of one set and time become one row. */
   readonly hasPartials: boolean;
   readonly beforeConversion: (values: Column, column: number) => void;
+  /** Says where the statement's next run finds the order of the devices. */
+  readonly keptRanks: () => { readonly cache: ByteCache<unknown>; readonly key: string } | undefined;
 }
 
 export interface MergedRows extends PartitionedBatch {
@@ -97,7 +99,7 @@ class Cursor implements Place {
 
   /** The devices of the message's tag columns, unless those are plain texts. */
   get taggedRows(): TaggedRows | undefined {
-    const last = this.batch.columns.at(-1);
+    const last = (this.message as SetsMessage | undefined)?.batch.columns.at(-1);
     return last instanceof TagColumn ? last.rows : undefined;
   }
 
@@ -131,6 +133,7 @@ class Cursor implements Place {
       const received = yield* this.#group.reply.nextSets();
       if (received === undefined) return;
       const next = this.devices.complete(received);
+      if (next.sets.length === 0) continue;
       this.#check(next.batch);
       this.message = next;
       this.run = 0;
@@ -183,9 +186,9 @@ export function* mergeSets(
 ): Stream<PartitionedBatch> {
   const rendered = new RenderedTags(budget);
   const cursors = groups.map(
-    (group, at) => new Cursor(at, group, plan, new ReceivedDevices(group.reply.group, plan.tags, budget, rendered)),
+    (group, at) => new Cursor(at, group, plan, new ReceivedDevices(group.reply, plan.tags, budget, rendered)),
   );
-  const merger = new Merger(plan, cursors, new MergedTags(cursors.length, rendered));
+  const merger = new Merger(plan, cursors, rendered);
   try {
     for (let open = cursors; ; ) {
       const refills = open.filter(({ set }) => set === undefined).map((cursor) => cursor.refill());
@@ -212,6 +215,8 @@ class Picks {
   readonly runs: number[] = [];
   readonly partitions: TagSet[] = [];
   readonly ends: number[] = [];
+  /** For each partition, a cursor's number and the position of the set in its message. */
+  readonly origins: number[] = [];
   rows = 0;
   base: bigint | undefined;
   runEnds: number[] | undefined;
@@ -239,10 +244,17 @@ class Picks {
 /** The devices of a set with fewer rows in the current messages are compared by name. */
 const MIN_RANKED_ROWS = 1024;
 
+interface RankedSet {
+  readonly set: TagSet;
+  readonly devices: DeviceRanks;
+  /** The entries of the set's rows in each message. */
+  readonly entries: WeakMap<SetsMessage, Uint32Array>;
+}
+
 class Merger {
   readonly #plan: MergePlan;
   readonly #cursors: readonly Cursor[];
-  readonly #tags: MergedTags;
+  readonly #rendered: RenderedTags;
   readonly #batchRows: number;
   /** The cursors that have the next set, and the first set of the others. */
   readonly #same: Cursor[] = [];
@@ -253,13 +265,13 @@ class Merger {
   /** The latest set of the result, and how many more rows it may have. */
   #set: TagSet | undefined;
   #rowsLeft = 0;
-  #ranked: { readonly set: TagSet; readonly devices: DeviceRanks } | undefined;
+  #ranked: RankedSet | undefined;
   #ranks: Uint32Array = new Uint32Array(0);
 
-  constructor(plan: MergePlan, cursors: readonly Cursor[], tags: MergedTags) {
+  constructor(plan: MergePlan, cursors: readonly Cursor[], rendered: RenderedTags) {
     this.#plan = plan;
     this.#cursors = cursors;
-    this.#tags = tags;
+    this.#rendered = rendered;
     this.#batchRows = rowsPerBatch(plan.types.length);
   }
 
@@ -275,21 +287,25 @@ class Merger {
   }
 
   *#rankDevices(set: TagSet, same: readonly Cursor[]): Work<void> {
-    const earlier = this.#ranked?.devices;
-    const devices = earlier?.suits(same.map(({ message }) => message)) === true ? earlier : new DeviceRanks();
-    const entries = yield* devices.add(
-      same.map(({ message, row, rowsLeft }) => ({ message, from: row, to: row + rowsLeft })),
-    );
-    for (const [at, cursor] of same.entries()) cursor.entries = entries[at];
-    this.#ranked = { set, devices };
-    this.#ranks = devices.ranks;
+    const messages = same.map(({ message }) => message);
+    const kept = messages.every(({ keepsDevices }) => keepsDevices === true) ? this.#plan.keptRanks() : undefined;
+    const earlier = this.#ranked?.devices ?? (kept?.cache.get(kept.key) as DeviceRanks | undefined);
+    const devices = earlier?.suits(messages) === true ? earlier : new DeviceRanks();
+    const entries = devices === this.#ranked?.devices ? this.#ranked.entries : new WeakMap<SetsMessage, Uint32Array>();
+    for (const cursor of same) {
+      const { message, row, rowsLeft } = cursor;
+      cursor.entries = entries.get(message) ?? devices.entriesOf({ message, from: row, to: row + rowsLeft });
+      entries.set(message, cursor.entries);
+    }
+    this.#ranked = { set, devices, entries };
+    this.#ranks = yield* devices.ranks();
+    kept?.cache.put(kept.key, devices, devices.sizeBytes);
   }
 
   /** Takes rows until the message of a group is used up, or a batch is full. */
   take(open: readonly Cursor[]): MergedRows {
     const picks = new Picks();
     const { partitions, ends } = picks;
-    const firstRun = (open[0] as Cursor).run;
     for (let set = this.#findSet(open), hasRoom = true; hasRoom && set !== undefined; set = this.#findSet(open)) {
       const isNew = set !== this.#set;
       if (isNew && this.#sameCount === 1 && this.#pickWholeSets(this.#same[0] as Cursor, picks)) continue;
@@ -297,15 +313,32 @@ class Merger {
       this.#set = set;
       const empty = this.#findEmpty();
       const before = picks.rows;
+      const { number, run } = this.#same[0] as Cursor;
       if (empty === undefined) hasRoom = this.#pick(picks);
       else empty.advance();
       if (picks.rows === before && !(isNew && empty !== undefined)) continue;
-      if (isNew || partitions.at(-1) !== set) partitions.push(set);
+      if (isNew || partitions.at(-1) !== set) {
+        partitions.push(set);
+        picks.origins.push(number, run);
+      }
       ends[partitions.length - 1] = picks.resultRows;
     }
     const { rows, times, columns } = partitioned(this.#join(picks));
-    const tags = open.length === 1 ? tagsOfSets((open[0] as Cursor).message, firstRun, partitions) : undefined;
-    return { rows, times, columns, partitions, ends, tags, runEnds: picks.runEnds };
+    return { rows, times, columns, partitions, ends, tags: this.#tagsOfSets(picks, open), runEnds: picks.runEnds };
+  }
+
+  /** Returns the keys of the partitions as numbers, if all groups have such. */
+  #tagsOfSets({ origins }: Picks, open: readonly Cursor[]): PartitionTags | undefined {
+    const first = open[0]?.message.setTags;
+    if (first === undefined || open.some(({ message }) => message.setTags === undefined)) return undefined;
+    const ofGroups = this.#cursors.map(({ message }) => (message as SetsMessage | undefined)?.setTags?.rows);
+    const devices = new Uint32Array(origins.length / 2);
+    for (let at = 0; at < devices.length; at++) {
+      const group = origins[2 * at] as number;
+      const device = (ofGroups[group] as TaggedRows).deviceOfRow[origins[2 * at + 1] as number] as number;
+      devices[at] = device * ofGroups.length + group;
+    }
+    return { rows: mergedTags(ofGroups, devices, this.#rendered), keys: first.keys };
   }
 
   /** Returns the next set, and finds its cursors. Undefined if a group must be read before that is known. */
@@ -352,6 +385,7 @@ class Merger {
       const next = ends[run] as number;
       if (next > maxEnd || next - end > maxRows || !this.#precedes(set, this.#otherSet)) break;
       picks.partitions.push(set);
+      picks.origins.push(cursor.number, run);
       picks.ends.push(next + shift);
       lastRows = next - end;
       end = next;
@@ -450,20 +484,15 @@ class Merger {
       const own = cursor.taggedRows as TaggedRows;
       return { ...own, deviceOfRow: own.deviceOfRow.subarray(from, to) };
     }
-    const devices = new Array<Uint32Array>(cursors.length);
-    for (const { cursor } of used) {
-      const { tags, deviceOfRow } = cursor.taggedRows as TaggedRows;
-      this.#tags.use(cursor.number, tags);
-      devices[cursor.number] = deviceOfRow;
-    }
+    const ofGroups = cursors.map(({ taggedRows }) => taggedRows);
     const merged = new Uint32Array(rows);
     for (let at = 0, row = 0; at < runs.length; at += 3) {
       const group = runs[at] as number;
-      const own = devices[group] as Uint32Array;
+      const own = (ofGroups[group] as TaggedRows).deviceOfRow;
       for (let from = runs[at + 1] as number, end = row + (runs[at + 2] as number); row < end; row++)
         merged[row] = (own[from++] as number) * cursors.length + group;
     }
-    return this.#tags.rowsOf(merged);
+    return mergedTags(ofGroups, merged, this.#rendered);
   }
 }
 
@@ -492,16 +521,4 @@ function orderOf(runs: readonly number[], spans: readonly Span[], rows: number):
     for (const end = row + (runs[at + 2] as number); row < end; row++) order[row] = from++;
   }
   return order;
-}
-
-/** The partitions are consecutive sets of the message. They begin at `firstRun`, or after a set that had reached its limit. */
-function tagsOfSets(
-  { sets, setTags }: SetsMessage,
-  firstRun: number,
-  partitions: readonly TagSet[],
-): PartitionTags | undefined {
-  if (setTags === undefined) return undefined;
-  const from = sets[firstRun] === partitions[0] ? firstRun : firstRun + 1;
-  const deviceOfRow = setTags.rows.deviceOfRow.subarray(from, from + partitions.length);
-  return { rows: { ...setTags.rows, deviceOfRow }, keys: setTags.keys };
 }

@@ -1,4 +1,4 @@
-import { isNode, isPrefixPath, nodesOf, PathPattern } from "@ringtide/common";
+import { isNode, isPrefixPath, lastNodeOf, nodesOf, PathPattern } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
@@ -187,7 +187,7 @@ function* countedNodes(runs: readonly Run[], nodeOf: NodeOf): Generator<readonly
  * sorts before `d1-a`, whereas its series `d1.s` sorts after `d1-a.s`.
  */
 function firstOpenNode({ reader }: ReplicaContext, path: string): string {
-  const start = path.length - (nodesOf(path).at(-1) as string).length;
+  const start = path.length - lastNodeOf(path).length;
   for (let end = start + 1; end < path.length; end++) {
     if (path.charAt(end) >= "." || !isNode(path.slice(start, end))) continue;
     for (const _ of reader.schema.matchDevices(new PathPattern(path.slice(0, end)))) return path.slice(0, end);

@@ -4,6 +4,7 @@ import type { ScannedSeries, Series } from "@ringtide/engine";
 import { DataType, seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
+import { storedTagOf, type Tagged, tagGroupOf } from "../operators/series-tags.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-schema.ts";
@@ -12,7 +13,6 @@ import { DEVICES_PER_STEP, type DeviceRows, HAS_ALIASES, OWN_KIND } from "./devi
 import { type ChosenRows, MEMORY_PARTS } from "./device-walk.ts";
 import { checkSeriesCount, isForWildcards, neededMeasurements, type ReplicaContext, resolvedAs } from "./resolve.ts";
 import { type ColumnSource, encodedColumn, NO_CODE, type RowColumn } from "./row-columns.ts";
-import { storedTagOf, type Tagged, tagGroupOf } from "./series-tags.ts";
 
 /**
  * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a

@@ -54,7 +54,7 @@ export class SeriesPattern {
 }
 
 const NONE: readonly SeriesPattern[] = [];
-export const DOT = 46;
+const DOT = 46;
 export const QUOTE = 34;
 
 /** Finds the devices that the patterns of a fragment may match. A fragment can have thousands of patterns. */

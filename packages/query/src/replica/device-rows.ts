@@ -4,12 +4,12 @@ import { firstWhere, type Steps, withRoom } from "@ringtide/common";
 import type { DeviceEntry, SchemaView, Series } from "@ringtide/engine";
 import { type DeviceTags, rowNumbers } from "@ringtide/tsfile";
 import { GrowingOrder } from "../growing-order.ts";
+import { type Tagged, taggedIn, tagOf } from "../operators/series-tags.ts";
 import { comparePaths } from "../series.ts";
 import { sortOrder } from "../work.ts";
 import { compareWithDot, type DevicePaths, ordersDiffer } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { viewOf } from "./schema-cache.ts";
-import { type Tagged, taggedIn, tagOf } from "./series-tags.ts";
 
 export type StoredTags = Series["tags"];
 

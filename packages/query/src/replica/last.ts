@@ -1,3 +1,4 @@
+import type { ReadMessage } from "@ringtide/common";
 import { CACHED_LAST_DEVICES, type LastVisitor, type ScannedSeries } from "@ringtide/engine";
 import {
   type Column,
@@ -53,7 +54,7 @@ class Found {
  * Sends each series' last point whose time is in the range and passes the condition, in path order. The points are sent
  * as one message of names and points if they fit the coordinator's size limit, and as rows otherwise.
  */
-export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+export async function* runLast(context: ReplicaContext): AsyncGenerator<ReadMessage> {
   const { fragment, pacer } = context;
   const { takesPoints } = fragment;
   const cached = cachedLastSeries(context);

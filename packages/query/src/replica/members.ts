@@ -49,7 +49,7 @@ interface OrderedMembers extends DeviceList {
 
 export interface Members extends OrderedMembers {
   /** A row keeps its number and its tags while devices are added, so that what is derived from them stays valid. */
-  readonly table: DeviceTags & Pick<DeviceRows, "hasStoredTags" | "tagsAt" | "maxPathLength">;
+  readonly table: DeviceTags & Pick<DeviceRows, "key" | "paths" | "hasStoredTags" | "tagsAt" | "maxPathLength">;
   /** Names the table in a cache. Its successors have the same key. */
   readonly tableKey: string;
 }

@@ -1,6 +1,6 @@
 /* Searches for the points nearest to a time, for FILL at one timestamp and for SELECT LAST with a condition. */
 
-import { assert } from "@ringtide/common";
+import { assert, type ReadMessage } from "@ringtide/common";
 import type { ScannedSeries, TimeRange } from "@ringtide/engine";
 import {
   type Column,
@@ -82,7 +82,7 @@ export async function lastPassing(
 type FillOperation = Extract<Fragment["operation"], { kind: "fill" }>;
 
 /** Sends one row at the FILL timestamp, in which series without a point there are filled. */
-export async function* runFill(context: ReplicaContext, operation: FillOperation): AsyncGenerator<Uint8Array> {
+export async function* runFill(context: ReplicaContext, operation: FillOperation): AsyncGenerator<ReadMessage> {
   const series = await seriesToRead(context);
   yield* seriesMessages(context, series);
   if (series.length === 0) return;

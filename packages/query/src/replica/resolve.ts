@@ -3,6 +3,8 @@ import {
   type Compute,
   hasWildcard,
   PathPattern,
+  type Random,
+  type ReadMessage,
   RingtideError,
   type SentFragment,
   splitSeries,
@@ -15,11 +17,11 @@ import type { Findings } from "../findings.ts";
 import { OWN_SERIES } from "../held-model.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
+import { tagGroupOf } from "../operators/series-tags.ts";
 import { leafSeries } from "../plan/range.ts";
 import { columnBytes, isSkipped, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-schema.ts";
-import { tagGroupOf } from "./series-tags.ts";
 
 /** What reads of points need. A task in a worker thread has this too. */
 export interface ScanContext {
@@ -57,6 +59,8 @@ export interface ReplicaContext extends ScanContext {
   readonly selections: ByteCache<unknown>;
   /** The cache of `derivedFrom`, also shared. */
   readonly derived: ByteCache<unknown>;
+  /** Names the tables of devices that coordinators copy. Without it, they get no copies. */
+  readonly random?: Random | undefined;
 }
 
 export type Matched = ResolvedSeries & { readonly patterns: number[] };
@@ -164,7 +168,7 @@ export async function* seriesMessages(
   { pacer }: ReplicaContext,
   series: readonly ResolvedSeries[],
   total?: number,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<ReadMessage> {
   for (const message of encodeSeries(series, total)) {
     yield message;
     await pacer.pace();

@@ -3,11 +3,11 @@
 import type { Steps } from "@ringtide/common";
 import { withRoom } from "@ringtide/common";
 import { GrowingOrder } from "../growing-order.ts";
+import { type Tagged, tagOf } from "../operators/series-tags.ts";
 import { comparePaths } from "../series.ts";
 import { markedValue, type TagSet, tagSetOf } from "../set-batch.ts";
 import { DEVICES_PER_STEP, type DeviceRows } from "./device-rows.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { type Tagged, tagOf } from "./series-tags.ts";
 
 /** The code of a row whose value has not been needed yet, or did not fit. */
 export const NO_CODE = 0;

@@ -2,9 +2,9 @@ import {
   asRingtideError,
   type Clock,
   DrivenStream,
-  flatMapped,
   forEachItem,
   msText,
+  type Random,
   type ReadMessage,
   RingtideError,
   type SentFragment,
@@ -13,8 +13,8 @@ import {
 } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { decodeRanges } from "@ringtide/engine";
-import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
-import { type Finding, Findings } from "../findings.ts";
+import { type FragmentMemory, MemoryBudget, QueryPacer, type RestingFragment, throwIfAborted } from "../budget.ts";
+import { Findings } from "../findings.ts";
 import type { Fragment } from "../model.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts, encodeFindings } from "../wire/message.ts";
@@ -35,6 +35,7 @@ interface FragmentHost {
   readonly memory: FragmentMemory;
   /** Without them, all work runs on the event loop. */
   readonly threads?: ScanThreads | undefined;
+  readonly random?: Random | undefined;
 }
 
 /** About 10 ms of work, which is long against the cost of passing it to a thread. */
@@ -72,8 +73,9 @@ function* fragmentMessages(
   fragment: SentFragment,
   reader: EngineReader,
   { signal, pacer, progress }: FragmentCall,
-  { clock, memory, threads: pool }: FragmentHost,
+  host: FragmentHost,
 ): Stream<ReadMessage> {
+  const { clock, memory, threads: pool, random } = host;
   if (fragment instanceof Uint8Array && fragment.length > LONG_FRAGMENT_BYTES) yield yieldTurn(clock);
   const decoded = decodeFragment(fragment);
   const { user = "" } = decoded;
@@ -88,29 +90,31 @@ function* fragmentMessages(
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
   const threads = pool && { ...pool, taskValues, sent: fragment, blocks };
   const findings = new Findings();
-  const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads, findings };
+  const context = {
+    fragment: decoded,
+    reader: read,
+    budget,
+    signal,
+    pacer,
+    selections,
+    derived,
+    threads,
+    findings,
+    random,
+  };
   const release = reader.hold();
-  const rows = messagesOf(context);
-  const results = decoded.reportsFindings === true ? new DrivenStream(withFindings(rows, findings)) : rows;
-  const messages = blocks === undefined ? results : new DrivenStream(withCounts(results, blocks));
-  let isGivenUp = false;
+  const messages = messagesOf(context);
+  const reports = new Reports(decoded.reportsFindings === true ? findings : undefined, blocks);
   const giveUp = () => {
-    isGivenUp = true;
+    rest.isGivenUp = true;
     budget.release(budget.usedBytes);
     messages.return(undefined).catch(() => undefined); // the next read reports the error
   };
-  const rest = { sinceMs: 0, giveUp };
-  const beginRest = (): void => {
-    throwIfAborted(signal);
-    rest.sinceMs = clock.monotonicMs();
-    memory.resting.add(rest);
-  };
-  const endRest = (): void => {
-    memory.resting.delete(rest);
-    if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
-  };
+  const rest = { sinceMs: 0, giveUp, isGivenUp: false };
+  const send = (message?: ReadMessage): Stream<ReadMessage> => withRests(reports.before(message), rest, signal, host);
   try {
-    yield* forEachItem(messages, (message) => between(beginRest, message, endRest));
+    yield* forEachItem(messages, send);
+    yield* send();
   } catch (error) {
     throwIfAborted(signal);
     throw asRingtideError(error);
@@ -125,10 +129,21 @@ function* fragmentMessages(
   }
 }
 
-function* between(before: () => void, message: ReadMessage, after: () => void): Stream<ReadMessage> {
-  before();
-  yield message;
-  after();
+/** The fragment may be evicted while it waits for the request of its next message. */
+function* withRests(
+  messages: readonly ReadMessage[],
+  rest: RestingFragment & { sinceMs: number; readonly isGivenUp: boolean },
+  signal: AbortSignal,
+  { clock, memory }: FragmentHost,
+): Stream<ReadMessage> {
+  for (const message of messages) {
+    throwIfAborted(signal);
+    rest.sinceMs = clock.monotonicMs();
+    memory.resting.add(rest);
+    yield message;
+    memory.resting.delete(rest);
+    if (rest.isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
+  }
 }
 
 /**
@@ -159,27 +174,27 @@ function evictedError(unreadMs: number): RingtideError {
   );
 }
 
-/** Sends the block counts last, and before each message because the coordinator may stop after the first rows. */
-function* withCounts(messages: AsyncGenerator<ReadMessage>, blocks: BlockCounts): Stream<ReadMessage> {
-  yield* flatMapped(messages, (message) => [encodeCounts(blocks), message]);
-  yield encodeCounts(blocks);
-}
+/** The findings and block counts precede each message, because the coordinator may stop after any, and also come last. */
+class Reports {
+  readonly #findings: Findings | undefined;
+  readonly #blocks: BlockCounts | undefined;
+  #sentFindings = 0;
 
-/** Sends findings before the rows that they concern, because the coordinator may stop after any message. */
-function* withFindings(messages: AsyncGenerator<ReadMessage>, { all }: Findings): Stream<ReadMessage> {
-  let sent = 0;
-  const unsent = (): readonly Finding[] => {
-    const from = sent;
-    sent = all.length;
-    return all.slice(from);
-  };
-  yield* forEachItem(messages, (message) => afterFindings(unsent(), message));
-  if (all.length > sent) yield* encodeFindings(unsent());
-}
+  constructor(findings: Findings | undefined, blocks: BlockCounts | undefined) {
+    this.#findings = findings;
+    this.#blocks = blocks;
+  }
 
-function* afterFindings(findings: readonly Finding[], message: ReadMessage): Stream<ReadMessage> {
-  if (findings.length > 0) yield* encodeFindings(findings);
-  yield message;
+  /** Returns the reports that are due, followed by the message if there is one. */
+  before(message: ReadMessage | undefined): readonly ReadMessage[] {
+    const all = this.#findings?.all ?? [];
+    const due: ReadMessage[] =
+      all.length > this.#sentFindings ? Array.from(encodeFindings(all.slice(this.#sentFindings))) : [];
+    this.#sentFindings = all.length;
+    if (this.#blocks !== undefined) due.push(encodeCounts(this.#blocks));
+    if (message !== undefined) due.push(message);
+    return due;
+  }
 }
 
 function messagesOf(context: ReplicaContext): AsyncGenerator<ReadMessage> {

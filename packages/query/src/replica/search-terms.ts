@@ -1,8 +1,8 @@
 /* The terms of `TIMESERIES CONTAINS ALL (…)`. Each looks at the device's path once, and at its series only if needed. */
 
 import type { SearchTerms } from "@ringtide/sql";
+import { storedTagOf, tagOf } from "../operators/series-tags.ts";
 import type { RunFilter } from "./series-runs.ts";
-import { storedTagOf, tagOf } from "./series-tags.ts";
 
 export function termsFilter({ words, tags }: SearchTerms): RunFilter {
   const filters = [

@@ -1,5 +1,6 @@
 /* The replica's part in skipping series of unsuitable types. See `bind/mixed-types.ts`. */
 
+import type { ReadMessage } from "@ringtide/common";
 import type { ResolvedSeries } from "../model.ts";
 import { compilePacedPredicate } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -10,7 +11,7 @@ import { findColumns } from "./pipeline/shapes.ts";
 import { type ReplicaContext, seriesMessages, withFilterSeries } from "./resolve.ts";
 import { deviceLists, type FoundDevices, findDevices } from "./selection.ts";
 
-export async function* countTypes(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+export async function* countTypes(context: ReplicaContext): AsyncGenerator<ReadMessage> {
   const devices = new Map<DeviceKind, number>();
   for await (const { kinds } of deviceLists(context, await findDevices(context)))
     for (const kind of kinds) devices.set(kind, (devices.get(kind) ?? 0) + 1);

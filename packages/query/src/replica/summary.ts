@@ -17,6 +17,7 @@ import type { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
+import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "../operators/series-tags.ts";
 import { type ColumnEntry, keyOfParts, keyOfText, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
@@ -26,7 +27,6 @@ import type { ReplicaContext } from "./resolve.ts";
 import { type Derived, type DeviceSource, derivedFrom } from "./schema-cache.ts";
 import { activeSeriesByDevice } from "./search.ts";
 import { deviceLists, findDevices } from "./selection.ts";
-import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
 import { indexedValues } from "./tag-index.ts";
 
 const DEVICES_PER_STEP = 64;

@@ -4,9 +4,9 @@ import type { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
 import { compilePacedPredicate, type PacedMask } from "../operators/filter.ts";
+import type { Tagged } from "../operators/series-tags.ts";
+import { differentlyTagged, tagOf } from "../operators/series-tags.ts";
 import { leafSeries } from "../plan/range.ts";
-import type { Tagged } from "./series-tags.ts";
-import { differentlyTagged, tagOf } from "./series-tags.ts";
 
 /** The limit of a batch of tag values, in characters plus one for each value. A stored value may take 64 KiB. */
 export const BATCH_SIZE = 1 << 16;

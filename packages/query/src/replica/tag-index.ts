@@ -5,6 +5,7 @@ import { DataType, rowNumbers } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
 import { compilePacedPredicate } from "../operators/filter.ts";
+import { type Tagged, tagOf } from "../operators/series-tags.ts";
 import { leafSeries } from "../plan/range.ts";
 import { tagSetOf, valuesOfSet } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
@@ -13,7 +14,6 @@ import { type DeviceRows, FEW_DEVICES, type RowsView, SMALL_SHARE, sharedRows } 
 import type { ReplicaContext } from "./resolve.ts";
 import { columnOf, encodedColumn, NO_CODE, NO_ROW, type RowColumn, storeColumn, tagSetSource } from "./row-columns.ts";
 import { joined } from "./row-lists.ts";
-import { type Tagged, tagOf } from "./series-tags.ts";
 import { BATCH_SIZE, TagChoice } from "./tag-choice.ts";
 
 /** The most tests that read all values of a tag, and the most tags. With more, one pass over the devices is cheaper. */

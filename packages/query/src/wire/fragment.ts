@@ -365,6 +365,8 @@ const KEEPS_EMPTY_SETS = 1;
 const FOR_TAG_GROUPS = 2;
 /** `maxNameBytes` follows the flags. */
 const NUMBERS_DEVICES = 4;
+/** `table` follows that. */
+const COPIES_TABLE = 8;
 
 function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeList(out, operation.keys, (key) => out.text(key));
@@ -376,13 +378,15 @@ function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
   writeOptional(out, operation.maxRows, (rows) => out.u53(rows));
   out.u8(operation.reversesSets ? 1 : 0);
-  const { keepsEmptySets, isForTagGroups, maxNameBytes } = operation;
+  const { keepsEmptySets, isForTagGroups, maxNameBytes, table } = operation;
   out.u8(
     (keepsEmptySets ? KEEPS_EMPTY_SETS : 0) +
       (isForTagGroups === true ? FOR_TAG_GROUPS : 0) +
-      (maxNameBytes === undefined ? 0 : NUMBERS_DEVICES),
+      (maxNameBytes === undefined ? 0 : NUMBERS_DEVICES) +
+      (table === undefined ? 0 : COPIES_TABLE),
   );
   if (maxNameBytes !== undefined) out.u53(maxNameBytes);
+  if (table !== undefined) out.u53(table.id).u32(table.count).u53(table.roomBytes);
 }
 
 function readSetsOperation(input: ByteReader): SetsOperation {
@@ -409,6 +413,7 @@ function readSetsOperation(input: ByteReader): SetsOperation {
     keepsEmptySets: (flags & KEEPS_EMPTY_SETS) !== 0,
     ...((flags & FOR_TAG_GROUPS) !== 0 && { isForTagGroups: true }),
     ...((flags & NUMBERS_DEVICES) !== 0 && { maxNameBytes: input.u53() }),
+    ...((flags & COPIES_TABLE) !== 0 && { table: { id: input.u53(), count: input.u32(), roomBytes: input.u53() } }),
   };
 }
 
@@ -595,7 +600,7 @@ const PARTS = ["only", "after"] as const;
 
 /** The series are written as the messages in which a replica names them. */
 function writeResumed(out: ByteWriter, { series, part }: Resumed): void {
-  writeList(out, Array.from(encodeSeries(series)), (message) => out.bytes(message));
+  writeList(out, Array.from(encodeSeries(series)), (message) => out.bytes(encodedMessage(message)));
   writeOptional(out, part, ({ kind, key }) => {
     writeChoice(out, PARTS, kind);
     out.text(key);

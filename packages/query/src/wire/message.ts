@@ -5,6 +5,7 @@ import {
   encodedMessage,
   type ReadMessage,
   RingtideError,
+  type UnencodedMessage,
 } from "@ringtide/common";
 import type { BlockCounts } from "@ringtide/engine";
 import {
@@ -35,7 +36,7 @@ export type Message =
       readonly series: readonly ResolvedSeries[];
       readonly last: boolean;
       /** The number of all selected series, if only some are named. */
-      readonly total?: number;
+      readonly total?: number | undefined;
     }
   /** The group's block counts so far. */
   | { readonly kind: "blocks"; readonly blocks: ReadBlocks }
@@ -64,21 +65,34 @@ const HAS_TAGS = 4;
 const HAS_ALIASES = 8;
 const HAS_TOTAL = 16;
 
-export function* encodeSeries(series: readonly ResolvedSeries[], total?: number): Generator<Uint8Array> {
-  const isNumbered = series[0]?.number !== undefined;
-  const hasTags = series[0]?.tags !== undefined;
-  const parts = batchesByPath(series, SERIES_PER_MESSAGE, ({ path }) => path);
-  let at = 0;
-  do {
-    const part: readonly ResolvedSeries[] = parts.next().value ?? [];
-    at += part.length;
-    const hasAliases = part.some(({ storedPath }) => storedPath !== undefined);
+type SeriesMessage = Extract<Message, { kind: "series" }>;
+
+/** What a message of series takes without them, and a series without its names and patterns. */
+const SERIES_MESSAGE_BYTES = 7;
+const SERIES_BYTES = 13;
+
+class UnencodedSeries implements UnencodedMessage {
+  readonly message: SeriesMessage;
+  readonly length: number;
+
+  constructor(message: SeriesMessage) {
+    let length = SERIES_MESSAGE_BYTES;
+    for (const { path, patterns } of message.series) length += SERIES_BYTES + path.length + 4 * patterns.length;
+    this.message = message;
+    this.length = length;
+  }
+
+  encode(): Uint8Array {
+    const { series, last, total } = this.message;
+    const isNumbered = series[0]?.number !== undefined;
+    const hasTags = series[0]?.tags !== undefined;
+    const hasAliases = series.some(({ storedPath }) => storedPath !== undefined);
     const added = (hasTags ? HAS_TAGS : 0) | (hasAliases ? HAS_ALIASES : 0) | (total === undefined ? 0 : HAS_TOTAL);
-    const out = new ByteWriter(part.length * 32 + 16);
+    const out = new ByteWriter(series.length * 32 + 16);
     out.u8(MESSAGE_VERSION).u8(SERIES);
-    out.u8((at >= series.length ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0) | added);
+    out.u8((last ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0) | added);
     let device = "";
-    writeList(out, part, (one) => {
+    writeList(out, series, (one) => {
       // The device is written only with the first of its series.
       out.text(one.device === device ? "" : one.device);
       device = one.device;
@@ -89,8 +103,18 @@ export function* encodeSeries(series: readonly ResolvedSeries[], total?: number)
       if (hasAliases) writeOptional(out, one.storedPath, (path) => out.text(path));
     });
     if (total !== undefined) out.u53(total);
-    yield out.view();
-  } while (at < series.length);
+    return out.view();
+  }
+}
+
+/** Returns at least one message. */
+export function* encodeSeries(series: readonly ResolvedSeries[], total?: number): Generator<ReadMessage> {
+  const parts = series.length <= 1 ? [series] : batchesByPath(series, SERIES_PER_MESSAGE, ({ path }) => path);
+  let count = 0;
+  for (const part of parts) {
+    count += part.length;
+    yield new UnencodedSeries({ kind: "series", series: part, last: count === series.length, total });
+  }
 }
 
 /** Returns the names of last points, together with the digest of their wire encoding. */
@@ -162,7 +186,7 @@ function readFindings(input: ByteReader): Message {
 }
 
 export function decodeMessage(sent: ReadMessage): Message {
-  if (sent instanceof UnencodedSets) return sent.message;
+  if (sent instanceof UnencodedSets || sent instanceof UnencodedSeries) return sent.message;
   const input = new ByteReader(encodedMessage(sent), "query reply");
   const version = input.u8();
   if (version !== MESSAGE_VERSION) {

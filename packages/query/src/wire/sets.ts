@@ -14,8 +14,12 @@ export const NUMBERED_SETS = 12;
 function encodeSets({ sets, ends, devices, deviceOfRow, batch, numbering }: SetsMessage): Uint8Array {
   const out = new ByteWriter(batchBytes(batch) + deviceOfRow.byteLength + 32 * sets.length + 256 * devices.length);
   out.u8(MESSAGE_VERSION).u8(numbering === undefined ? SETS : NUMBERED_SETS);
-  if (numbering !== undefined) out.u32(numbering.known).bytes(encodedBatch(numbering.tags));
-  writeBatch(out, batch);
+  if (numbering !== undefined)
+    out
+      .u32(numbering.known)
+      .u53(numbering.tableId ?? 0)
+      .bytes(encodedBatch(numbering.tags));
+  writeBatch(out, batch, { narrowsIntegers: numbering !== undefined });
   writeTexts(out, sets);
   for (const end of ends) out.u32(end);
   writeTexts(out, devices);
@@ -49,18 +53,20 @@ export class UnencodedSets implements UnencodedMessage {
 
 export function readNumberedSets(input: ByteReader): SetsMessage {
   const known = input.u32();
+  const tableId = input.u53() || undefined;
   const tags = readBatch(new ByteReader(input.bytes(), "tags of devices"));
   const message = readSetsMessage(input, known);
-  if (tags.rows !== message.devices.length || tags.columns.some(({ type }) => type !== DataType.TEXT))
+  const taggedDevices = tableId === undefined ? message.devices.length : 0;
+  if (tags.rows !== taggedDevices || tags.columns.some(({ type }) => type !== DataType.TEXT))
     input.fail("tags do not match their devices");
-  return { ...message, numbering: { known, tags } };
+  return { ...message, numbering: { known, tags, tableId } };
 }
 
 export function readSetsMessage(input: ByteReader, knownDevices = 0): SetsMessage {
   const { rows, times, columns } = readBatch(input);
   const sets = readTexts(input);
   const ends = sets.map(() => input.u32());
-  if (times === undefined || ends.at(-1) !== rows || ends.some((end, at) => end < (ends[at - 1] ?? 0)))
+  if (times === undefined || (ends.at(-1) ?? 0) !== rows || ends.some((end, at) => end < (ends[at - 1] ?? 0)))
     input.fail("rows of tag sets lack their times or their sets");
   const devices = readTexts(input);
   const count = knownDevices + devices.length;

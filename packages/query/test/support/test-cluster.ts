@@ -28,9 +28,11 @@ import {
   type ResultSet,
   runFragment,
   type ScanThreads,
+  tableCopiesCache,
 } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
 import { findAmbiguousNames, mayHaveAmbiguousNames, type ParsedStatement, parse, type Syntax } from "@ringtide/sql";
+import { SeededRandom } from "@ringtide/testkit/testing";
 import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { NaiveReader, type NaiveSeries } from "./naive-reader.ts";
 
@@ -64,6 +66,9 @@ export function eagerThreads(
   return { compute: { run, close: () => inner.close() }, count, testTaskValues, tasks: () => tasks };
 }
 
+/** Seeds the ids of tables, which must differ between the clusters of one test. */
+let clusters = 0;
+
 export interface ResultRow {
   readonly time: bigint | undefined;
   readonly values: readonly (Value | null)[];
@@ -86,6 +91,8 @@ export class TestCluster implements QueryCluster {
   readonly #plainNames = new PlainNames(countingClock());
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
+  tableCopies: ByteCache<unknown> | undefined = tableCopiesCache(64 << 20);
+  readonly #random = new SeededRandom(++clusters);
   givesHints = false;
   takesPoints = false;
   mixesDevices = false;
@@ -126,6 +133,7 @@ export class TestCluster implements QueryCluster {
       clock: this.clock,
       memory: this.memory,
       threads: this.threads,
+      random: this.#random,
     })) {
       this.messages++;
       yield this.isLocal(group) && !(message instanceof Uint8Array) ? message : encodedMessage(message).slice();
@@ -169,6 +177,7 @@ export class TestCluster implements QueryCluster {
       zone,
       rules,
       lastNames: this.lastNames,
+      tableCopies: this.tableCopies,
       takesPoints: this.takesPoints,
       mixesDevices: this.mixesDevices,
       listsDevices: this.listsDevices,

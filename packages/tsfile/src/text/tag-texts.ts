@@ -5,7 +5,7 @@ import { TextBuffer } from "./text-buffer.ts";
 /** The tags of a list of devices. They never change, though the list may grow. */
 export interface DeviceTags {
   /** No other list with the same `cacheKey` has it. */
-  readonly id: number;
+  readonly id: number | string;
   readonly count: number;
   /** Undefined for a tag that is missing or empty. */
   value(device: number, key: string): string | undefined;
@@ -31,7 +31,7 @@ export interface TagForm {
 /** The text of some tags for each device of a list, with commas between them. */
 export interface TagTexts {
   /** See `DeviceTags.id`. */
-  readonly id: number;
+  readonly id: DeviceTags["id"];
   /** It has three spare bytes, so that it can be read in whole words. */
   readonly buffer: TextBuffer;
   /** The start and the length of each device's text. The start is 0 until it is rendered, and the length may be −1. */

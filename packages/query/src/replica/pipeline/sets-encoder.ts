@@ -18,6 +18,7 @@ import { UnencodedSets } from "../../wire/sets.ts";
 import { type Members, tagOfMember } from "../members.ts";
 import type { ReplicaContext } from "../resolve.ts";
 import { rowsAt } from "../row-lists.ts";
+import { CopiedRows } from "./copied-rows.ts";
 import type { Encoder, Layout, ResultBatch } from "./model.ts";
 import { maxMessageBytes } from "./pass.ts";
 
@@ -62,7 +63,9 @@ export class SetsEncoder implements Encoder {
   readonly #hasDevices: boolean;
   /** True if the coordinator expects to be on this node. */
   readonly #isLocal: boolean;
-  /** Set if the response names each device only once. */
+  /** Set if the coordinator keeps a copy of the table, so that rows need no names. */
+  readonly #copied: CopiedRows | undefined;
+  /** Otherwise set if the response names each device only once. */
   readonly #numbers: DeviceNumbers | undefined;
   /** The first set that no message has named. */
   #next = 0;
@@ -76,7 +79,8 @@ export class SetsEncoder implements Encoder {
     this.#hasDevices = operation.items[0]?.name === undefined;
     this.#isLocal = context.fragment.compact === undefined;
     const { maxNameBytes } = operation;
-    const isNumbered = this.#hasDevices && maxNameBytes !== undefined;
+    this.#copied = this.#hasDevices ? CopiedRows.of(members, operation, context) : undefined;
+    const isNumbered = this.#hasDevices && maxNameBytes !== undefined && this.#copied === undefined;
     this.#numbers = isNumbered ? new DeviceNumbers(members, operation.tags, maxNameBytes) : undefined;
   }
 
@@ -85,6 +89,7 @@ export class SetsEncoder implements Encoder {
     const batch = isCopy === true ? part : copyOf(part);
     const deviceOfRow = this.#hasDevices ? new Uint32Array(batch.rows) : NO_DEVICES;
     const remaining = { devices, rows, batch, run: 0, runStart: 0, row: 0 };
+    if (this.#copied !== undefined) yield* this.#copied.missingPaths(this.#maxBytes);
     while (remaining.run < devices.length) {
       const from = remaining.row;
       this.#numbers?.beginMessage(this.#members.setOf[devices[remaining.run] as number] as number);
@@ -119,7 +124,8 @@ export class SetsEncoder implements Encoder {
       ROW_BYTES + TEXT_BYTES * tags.length,
     );
     // Unless devices are numbered, each row of an encoded message may bring a name, and has its tags.
-    const textsPerRow = !hasDevices || isLocal || numbers !== undefined ? 0 : tags.length === 0 ? 1 : 2;
+    const textsPerRow =
+      !hasDevices || isLocal || (numbers ?? this.#copied) !== undefined ? 0 : tags.length === 0 ? 1 : 2;
     const texts = batch.columns.filter(hasBytes).map(({ values }) => values.offsets);
     const sets: string[] = [];
     const ends: number[] = [];
@@ -183,13 +189,16 @@ export class SetsEncoder implements Encoder {
       sets,
       ends,
       devices: this.#hasDevices ? this.#members.names : [],
+      keepsDevices: true,
       deviceOfRow,
       batch: { ...batch, columns: [...batch.columns, ...this.#tagColumns(deviceOfRow)] },
       setTags: this.#setTags(setNumbers),
     };
     const numbered = this.#numbers?.endMessage(deviceOfRow);
-    const forOtherNode = (): SetsMessage =>
-      numbered === undefined ? withOwnDevices(message) : this.#withNumbers({ ...message, batch }, numbered);
+    const forOtherNode = (): SetsMessage => {
+      if (this.#copied !== undefined) return this.#copied.withRows({ ...message, batch });
+      return numbered === undefined ? withOwnDevices(message) : this.#withNumbers({ ...message, batch }, numbered);
+    };
     return new UnencodedSets(message, bytes, forOtherNode);
   }
 

@@ -339,6 +339,20 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     what: "the numbers of the next replica are taken for those of the failed one",
   },
   {
+    name: "copy-of-another-table-extended",
+    file: `${PIPELINE}/copied-rows.ts`,
+    pattern: "copy.id === tableId ? copy.count : 0",
+    replacement: "copy.count",
+    what: "a replica takes the coordinator's copy of another replica's table for one of its own",
+  },
+  {
+    name: "copied-table-lacks-stored-tags",
+    file: `${PIPELINE}/copied-rows.ts`,
+    pattern: " || table.hasStoredTags",
+    replacement: "",
+    what: "the coordinator takes tags from the paths of a copied table, although series store others",
+  },
+  {
     name: "chunk-overwritten-before-it-is-sent",
     file: "packages/http/src/response.ts",
     pattern: "      await this.#wait.next(limitMs, NOTHING_READ);",

@@ -1,8 +1,7 @@
 import { endOfNode, nameOfNode, nodesOf, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
-import { levelOfDevice } from "../operators/aggregate-columns.ts";
-import { DOT, QUOTE } from "./device-paths.ts";
+import { levelOfDevice } from "./aggregate-columns.ts";
 
 /*
  * The tags of a series are those that it stores, and the nodes `key:value` of its device's path. A stored tag hides one
@@ -14,6 +13,8 @@ export type Tagged = Pick<Series, "device" | "tags">;
 
 /** Keys that are spelled the same in a path. */
 const PLAIN_KEY = /^[^:%"\\\n]+$/;
+const QUOTE = 34;
+const DOT = 46;
 const COLON = 58;
 
 /** The value of one tag. It does not split the path, so it suits a walk over a fleet. */
