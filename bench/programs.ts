@@ -102,6 +102,7 @@ export const BENCH: Script = {
     raftlog: { file: "bench/parts/raftlog.ts", description: "appends and recovery of the Raft log" },
     rpc: { file: "bench/parts/rpc.ts", description: "cost of a message and of a call" },
     engine: { file: "bench/parts/engine.ts", description: "the storage engine of one replica" },
+    changes: { file: "bench/parts/changes.ts", description: "what readers of changes add to the cost of a row" },
     tsfile: { file: "bench/parts/tsfile.ts", description: "size and speed of the encodings, by kind of data" },
     series: {
       file: "bench/parts/series.ts",

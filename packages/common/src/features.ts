@@ -36,7 +36,7 @@ const FEATURES = {
   numberedDevices: 7,
   /** Row batches that are forwarded to a leader have numbers instead of the paths that their stream has carried. */
   numberedPaths: 7,
-  /** Data groups report their changes since a position, and keep the borders before which rows were removed. */
+  /** Data groups report their changes since a position, and keep the horizons before which rows were removed. */
   changesSince: 7,
   /** Continuous queries save a position, and recompute the windows that late rows and deletions reach. */
   repairedQueries: 7,

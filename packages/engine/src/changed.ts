@@ -3,7 +3,7 @@
 import type { PathPattern } from "@ringtide/common";
 import type { TimeRange } from "./reads.ts";
 import type { ScanOutput, ScanRequest } from "./scans.ts";
-import type { Command, Removal, SetBordersCommand } from "./writes.ts";
+import type { Command, Removal, SetHorizonsCommand } from "./writes.ts";
 
 /**
  * A place in a group's log. Indexes repeat after a forced quorum or a restore, so each stretch of the log between two such
@@ -20,8 +20,8 @@ export interface ChangedDevice {
   /** Ascending and disjoint, at most 16. Rows that are up to a minute apart share a span. */
   readonly spans: readonly TimeRange[];
   /**
-   * True if the spans come from marks. They then begin and end with rows that were written since the position or, after a
-   * failover, within a second before it. Otherwise they may include a whole file's or memtable's earlier rows.
+   * True if the spans begin and end with rows that were written since the position. Otherwise they may include earlier
+   * rows, up to those of a whole file.
    */
   readonly isExact: boolean;
 }
@@ -32,7 +32,7 @@ export interface ChangedDeletion extends TimeRange {
   readonly index: number;
   /**
    * `trim`: a deletion by time that has left its series no earlier point. `drop`: the series are gone, and the range has
-   * all times. Both raise borders, and `delete` does not.
+   * all times. Both raise horizons, and `delete` does not.
    */
   readonly kind: "delete" | "trim" | "drop";
   readonly devices: readonly { readonly path: string; readonly measurements: readonly string[] }[];
@@ -53,7 +53,7 @@ export interface Gap extends TimeRange {
 }
 
 /** Rows before `time` may have been removed for their age, or with their series. */
-export interface Border {
+export interface Horizon {
   /** A device, which may no longer exist. */
   readonly path: string;
   readonly time: bigint;
@@ -88,8 +88,8 @@ export interface ReplicaChanges {
   deletions(after: number, upTo: number, patterns: readonly PathPattern[]): AsyncIterable<ChangedDeletion>;
   /** Call it after reading the deletions and the rows. It reads no file. */
   gaps(since: LogPosition, patterns: readonly PathPattern[]): Promise<readonly Gap[]>;
-  /** Returns the borders of the matching series that lie after a time, by path. Call it after reading the rows. */
-  borders(patterns: readonly PathPattern[], after?: bigint): Promise<readonly Border[]>;
+  /** Returns the horizons of the matching series that lie after a time, by path. Call it after reading the rows. */
+  horizons(patterns: readonly PathPattern[], after?: bigint): Promise<readonly Horizon[]>;
   /** Scans only the memtables, and the files with rows after the index. The values are the current ones. */
   scanAfter(index: number, request: ScanRequest): AsyncGenerator<ScanOutput>;
 }
@@ -98,7 +98,7 @@ export interface RemovalRequest {
   readonly command: Command;
   /** Returns the time before which the TTL hides a device's points. */
   readonly visibleFrom: (device: string) => bigint;
-  /** No border is put after this time. */
+  /** No horizon is put after this time. */
   readonly now: bigint;
 }
 
@@ -123,6 +123,6 @@ export interface ChangeTracker extends ReplicaChanges {
   /** Ends the history after the last applied entry. All replicas must call it at the same place in the log. */
   fork(): void;
   searchRemoval(request: RemovalRequest): RemovalSearch;
-  /** Yields the commands that put the border of each device at its first point, or at `now` if that is earlier. */
-  firstBorders(now: bigint, signal: AbortSignal): AsyncIterable<SetBordersCommand>;
+  /** Yields the commands that put the horizon of each device at its first point, or at `now` if that is earlier. */
+  firstHorizons(now: bigint, signal: AbortSignal): AsyncIterable<SetHorizonsCommand>;
 }

@@ -300,10 +300,10 @@ export interface NameHistoryCommand {
   readonly name: number;
 }
 
-/** Gives borders to devices that may have lost rows before the feature `changesSince`, which it requires. */
-export interface SetBordersCommand {
-  readonly kind: "setBorders";
-  readonly borders: readonly { readonly deviceId: number; readonly time: bigint }[];
+/** Gives horizons to devices that may have lost rows before the feature `changesSince`, which it requires. */
+export interface SetHorizonsCommand {
+  readonly kind: "setHorizons";
+  readonly horizons: readonly { readonly deviceId: number; readonly time: bigint }[];
 }
 
 /** Devices that a command leaves without an earlier point. */
@@ -312,8 +312,8 @@ export interface TrimmedDevices {
   readonly ids: IdRuns;
   /** Their deletions that begin up to this time are trims. */
   readonly through: bigint;
-  /** Their new border. MIN_TIME if they lose no rows. */
-  readonly border: bigint;
+  /** Their new horizon. MIN_TIME if they lose no rows. */
+  readonly horizon: bigint;
 }
 
 /**
@@ -362,7 +362,7 @@ export type Command =
   | ImportCommand
   | ReplaceFileCommand
   | NameHistoryCommand
-  | SetBordersCommand
+  | SetHorizonsCommand
   /** Deletes all series below the storage group. */
   | (Undoable & { readonly kind: "dropStorageGroup"; readonly storageGroup: string });
 

@@ -106,9 +106,9 @@ class Run {
     const from = isDrop || random.chance(20) ? MIN_TIME : first;
     const to = isDrop ? MAX_TIME : first + BigInt(random.below(Number(this.#newest) / 3 + 1));
     const patterns = [path];
-    const [{ time: border = MIN_TIME } = {}] = await this.#host.engine.changes.borders([new PathPattern(path)]);
+    const [{ time: horizon = MIN_TIME } = {}] = await this.#host.engine.changes.horizons([new PathPattern(path)]);
     await remove(this.#host, isDrop ? { kind: "deleteSeries", patterns } : { kind: "deleteData", patterns, from, to });
-    const hasEarlier = this.#points.some(({ device, time }) => device === path && time >= border && time < from);
+    const hasEarlier = this.#points.some(({ device, time }) => device === path && time >= horizon && time < from);
     const kind = isDrop ? "drop" : hasEarlier ? "delete" : "trim";
     const taken = this.#take(path, { from, to });
     if (kind !== "delete") this.#removed.push(...taken);
@@ -154,11 +154,11 @@ class Run {
       ({ device, time, index }) => index > after && !gaps.some((gap) => gap.device === device && isWithin(gap, time)),
     );
     expect(unreported, `removed points without a gap after ${after}`).toEqual([]);
-    const borders = await changes.borders(ALL);
+    const horizons = await changes.horizons(ALL);
     const unprotected = this.#removed.filter(
-      ({ device, time }) => !borders.some((border) => border.path === device && time < border.time),
+      ({ device, time }) => !horizons.some((horizon) => horizon.path === device && time < horizon.time),
     );
-    expect(unprotected, "removed points without a border").toEqual([]);
+    expect(unprotected, "removed points without a horizon").toEqual([]);
     expect(await changes.gaps(changes.now(), ALL)).toEqual([]);
   }
 }
@@ -180,6 +180,6 @@ describe.each([
     for (const entry of host.log) other.append(entry);
     await other.engine.settled();
     expect(other.engine.stateDigests.at(-1)).toEqual(host.engine.stateDigests.at(-1));
-    expect(await other.engine.changes.borders(ALL)).toEqual(await host.engine.changes.borders(ALL));
+    expect(await other.engine.changes.horizons(ALL)).toEqual(await host.engine.changes.horizons(ALL));
   });
 });

@@ -56,6 +56,18 @@ describe("spans", () => {
     expect(await spansSince(host, since)).toEqual([{ id: 1, device: A, spans, isExact: true }]);
   });
 
+  it("are not exact if a mark has begun before a position that another replica gave", async () => {
+    const host = await startNamed(1 << 20);
+    writeRows(host, A, -1000n);
+    const since = { index: host.engine.appliedIndex, history: 7 };
+    writeRows(host, A, -999n);
+    for (const time of [-999n, -998n]) writeRows(host, B, time);
+    expect(await spansSince(host, since)).toMatchObject([
+      { device: A, isExact: false },
+      { device: B, spans: [{ from: -999n, to: -998n }], isExact: true },
+    ]);
+  });
+
   it("from a file do not include the history between a late row and a current one", async () => {
     const host = await startNamed();
     const since = host.engine.changes.now();
@@ -77,9 +89,18 @@ describe("spans", () => {
     expect(await devicesOf("root.**.other")).toEqual([]);
   });
 
+  it("of a few devices are found among the marks of many", async () => {
+    const host = await startNamed(1 << 20);
+    const since = host.engine.changes.now();
+    writeRows(host, A, ...range(0, 2000).map((i) => BigInt(i) * HOUR));
+    writeRows(host, B, 5n);
+    expect(await spansSince(host, since, [new PathPattern(`${B}.*`)])).toMatchObject([{ device: B }]);
+    expect(await spansSince(host, since, [new PathPattern(`${A}.*`)])).toMatchObject([{ device: A }]);
+  });
+
   it("can be read without the rows of older files", async () => {
     const host = await startNamed();
-    insert(host, rowsFrom(0, 3, A));
+    insert(host, rowsFrom(0, 3, A), rowsFrom(0, 3, B));
     await host.flushMemtable();
     const { index } = host.engine.changes.now();
     insert(
@@ -88,20 +109,20 @@ describe("spans", () => {
     );
     const seriesOf = () => [{ measurement: "s", type: DataType.DOUBLE }];
     const found = await collect(
-      host.engine.changes.scanAfter(index, { devices: [A], seriesOf, range: { from: 0n, to: 9n }, signal }),
+      host.engine.changes.scanAfter(index, { devices: [A, B], seriesOf, range: { from: 0n, to: 9n }, signal }),
     );
     expect(rowsOf(found.filter((batch) => batch.kind === "rows"))).toEqual([[1n, 9]]);
   });
 });
 
 describe("a deletion", () => {
-  it("is a trim for the devices that keep no earlier point, and raises only their borders", async () => {
+  it("is a trim for the devices that keep no earlier point, and raises only their horizons", async () => {
     const host = await startNamed();
     insert(host, rowsFrom(10, 20, A), rowsFrom(0, 30, B));
     const since = host.engine.changes.now();
     await remove(host, deletion("root.sg", 5n, 19n));
     expect(await kindsSince(host, since)).toEqual([`trim ${A}`, `delete ${B}`]);
-    expect(await host.engine.changes.borders(ALL)).toEqual([{ path: A, time: 20n }]);
+    expect(await host.engine.changes.horizons(ALL)).toEqual([{ path: A, time: 20n }]);
     expect(await host.engine.changes.gaps(since, ALL)).toEqual([]);
   });
 
@@ -112,7 +133,7 @@ describe("a deletion", () => {
     const ranges = encodeRanges([0n, 10n, 20n].map((from) => ({ from, to: from + 2n })));
     await remove(host, { ...deletion(A, 0n, 22n), times: { kind: "ranges", ranges } });
     expect(await kindsSince(host, since)).toEqual([`trim ${A}`, `trim ${A}`, `delete ${A}`]);
-    expect(await host.engine.changes.borders(ALL)).toEqual([{ path: A, time: 13n }]);
+    expect(await host.engine.changes.horizons(ALL)).toEqual([{ path: A, time: 13n }]);
   });
 
   it("is a trim if the TTL hides all earlier points, and never if it has chosen rows by value", async () => {
@@ -124,7 +145,7 @@ describe("a deletion", () => {
     expect(await kindsSince(host, since)).toEqual([`trim ${A}`, `delete ${B}`]);
   });
 
-  it("is a trim although a late row has arrived before the border", async () => {
+  it("is a trim although a late row has arrived before the horizon", async () => {
     const host = await startNamed();
     insert(host, rowsFrom(0, 30, A));
     await remove(host, deletion(A, 0n, 9n));
@@ -165,14 +186,14 @@ describe("a deletion", () => {
   });
 });
 
-describe("a border", () => {
+describe("a horizon", () => {
   it("follows the last removed point, and never lies in the future", async () => {
     const host = await startNamed();
     writeRows(host, A, 5n);
     writeRows(host, B, 1000n);
     await remove(host, deletion(A, MIN_TIME, MAX_TIME), { now: 100n });
     await remove(host, { kind: "deleteSeries", patterns: [B] }, { now: 100n });
-    expect(await host.engine.changes.borders(ALL)).toEqual([
+    expect(await host.engine.changes.horizons(ALL)).toEqual([
       { path: A, time: 6n },
       { path: B, time: 101n },
     ]);
@@ -182,8 +203,8 @@ describe("a border", () => {
     const host = await startNamed();
     insert(host, block(A, [5n], ["s", DataType.DOUBLE, [1]], ["junk", DataType.DOUBLE, [1]]));
     await remove(host, { kind: "deleteSeries", patterns: [`${A}.junk`] });
-    expect(await host.engine.changes.borders([new PathPattern("root.sg.*.s")])).toEqual([]);
-    expect(await host.engine.changes.borders([new PathPattern("root.sg.*.junk")])).toEqual([{ path: A, time: 6n }]);
+    expect(await host.engine.changes.horizons([new PathPattern("root.sg.*.s")])).toEqual([]);
+    expect(await host.engine.changes.horizons([new PathPattern("root.sg.*.junk")])).toEqual([{ path: A, time: 6n }]);
   });
 
   it("leaves no gap for rows that the reader has seen, although their buffer has newer ones", async () => {
@@ -205,8 +226,8 @@ describe("a border", () => {
     await remove(host, { kind: "deleteSeries", patterns: ["root.sg.many"] });
     await host.flushMemtable();
     await host.restart();
-    expect(await host.engine.changes.borders(ALL)).toEqual([{ path: "root.sg", time: 10n, isDatabase: true }]);
-    expect(await host.engine.changes.borders([new PathPattern("root.other")])).toEqual([]);
+    expect(await host.engine.changes.horizons(ALL)).toEqual([{ path: "root.sg", time: 10n, isDatabase: true }]);
+    expect(await host.engine.changes.horizons([new PathPattern("root.other")])).toEqual([]);
   });
 
   it("starts at the first point that has not been deleted, for data of an earlier release", async () => {
@@ -215,8 +236,8 @@ describe("a border", () => {
     await host.flushMemtable();
     host.apply(deletion(A, MIN_TIME, 9n));
     host.apply(deletion(B, MIN_TIME, 99n));
-    for await (const command of host.engine.changes.firstBorders(50n, signal)) issue(host, command);
-    expect(await host.engine.changes.borders(ALL)).toEqual([
+    for await (const command of host.engine.changes.firstHorizons(50n, signal)) issue(host, command);
+    expect(await host.engine.changes.horizons(ALL)).toEqual([
       { path: A, time: 10n },
       { path: B, time: 50n },
     ]);
@@ -236,7 +257,7 @@ describe("a border", () => {
     ]);
     for (const [at, part] of parts.entries()) {
       const path = at === 0 ? low : high;
-      expect(await part.changes.borders(ALL)).toEqual([{ path, time: 3n }]);
+      expect(await part.changes.horizons(ALL)).toEqual([{ path, time: 3n }]);
       expect(await collect(part.changes.deletions(since.index, part.appliedIndex, ALL))).toMatchObject([
         { devices: [{ path }] },
       ]);

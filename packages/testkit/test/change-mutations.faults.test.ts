@@ -8,7 +8,7 @@ it.each([
   ["marks-without-the-files", MODEL, "a ring of one mark"],
   ["buffer-has-its-oldest-version", MODEL, "no marks"],
   ["compacted-file-has-its-oldest-version", MODEL, "no marks"],
-  ["border-has-no-version", MODEL, "a large ring"],
+  ["horizon-has-no-version", MODEL, "a large ring"],
   ["dropped-deletions-leave-no-gap", "packages/engine/test/changes.test.ts", "no longer retained"],
   ["part-inherits-a-later-position", NODES, "a large ring"],
   ["forced-quorum-is-no-fork", NODES, "a large ring"],

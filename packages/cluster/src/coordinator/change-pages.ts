@@ -1,4 +1,4 @@
-/* The pages in which the leader of a data group sends its changes and borders. They are JSON, so times are texts. */
+/* The pages in which the leader of a data group sends its changes and horizons. They are JSON, so times are texts. */
 
 import { type Clock, PathPattern } from "@ringtide/common";
 import type { ChangedDeletion, Gap, LogPosition, ReplicaChanges } from "@ringtide/engine";
@@ -30,15 +30,15 @@ export interface ChangesPage {
   readonly cursor: Cursor | undefined;
 }
 
-export interface BordersPageRequest {
+export interface HorizonsPageRequest {
   readonly patterns: readonly string[];
   readonly after: string | undefined;
   /** The last path of the previous page, or "". */
   readonly afterPath: string;
 }
 
-export interface BordersPage {
-  readonly borders: readonly (readonly [path: string, time: string, isDatabase: boolean])[];
+export interface HorizonsPage {
+  readonly horizons: readonly (readonly [path: string, time: string, isDatabase: boolean])[];
   readonly isLast: boolean;
 }
 
@@ -86,19 +86,19 @@ export async function changesPage(
   return onlySpans ? page : { ...page, gaps: (await changes.gaps(since, patterns)).map(sent) };
 }
 
-export async function bordersPage(changes: ReplicaChanges, request: BordersPageRequest): Promise<BordersPage> {
+export async function horizonsPage(changes: ReplicaChanges, request: HorizonsPageRequest): Promise<HorizonsPage> {
   const patterns = request.patterns.map((text) => PathPattern.fromLog(text));
-  const all = await changes.borders(patterns, request.after === undefined ? undefined : BigInt(request.after));
-  const borders: BordersPage["borders"][number][] = [];
+  const all = await changes.horizons(patterns, request.after === undefined ? undefined : BigInt(request.after));
+  const horizons: HorizonsPage["horizons"][number][] = [];
   let characters = 0;
   for (const { path, time, isDatabase } of all) {
     if (path <= request.afterPath) continue;
     // A device may have the path of its database.
-    if (characters > PAGE_CHARACTERS && path !== borders.at(-1)?.[0]) return { borders, isLast: false };
-    borders.push([path, String(time), isDatabase === true]);
+    if (characters > PAGE_CHARACTERS && path !== horizons.at(-1)?.[0]) return { horizons, isLast: false };
+    horizons.push([path, String(time), isDatabase === true]);
     characters += path.length + TIME_CHARACTERS;
   }
-  return { borders, isLast: true };
+  return { horizons, isLast: true };
 }
 
 function sent<Range extends { readonly from: bigint; readonly to: bigint }>(range: Range): Sent<Range> {

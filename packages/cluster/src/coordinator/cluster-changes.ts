@@ -1,14 +1,14 @@
 import type { Clock, PathPattern, RequestId } from "@ringtide/common";
-import type { Border, ChangedDeletion, ChangedDevice, Gap, LogPosition } from "@ringtide/engine";
+import type { ChangedDeletion, ChangedDevice, Gap, Horizon, LogPosition } from "@ringtide/engine";
 import type { StoredGroup } from "../base/members.ts";
 import { type ChangeReader, logPositionIn, type Position, START_POSITION, withLogPosition } from "../base/position.ts";
 import {
-  type BordersPage,
-  type BordersPageRequest,
-  bordersPage,
   type ChangesPage,
   type ChangesPageRequest,
   changesPage,
+  type HorizonsPage,
+  type HorizonsPageRequest,
+  horizonsPage,
 } from "./change-pages.ts";
 import type { DataRouter } from "./data-router.ts";
 import type { LeaderRead, LeaderReadOptions, LeaderReads } from "./leader-reads.ts";
@@ -53,7 +53,7 @@ export class ClusterChanges {
   readonly #parts: ClusterChangesParts;
   readonly #now: LeaderRead<null, LogPosition>;
   readonly #changes: LeaderRead<ChangesPageRequest, ChangesPage>;
-  readonly #borders: LeaderRead<BordersPageRequest, BordersPage>;
+  readonly #horizons: LeaderRead<HorizonsPageRequest, HorizonsPage>;
   readonly #readerLists: (() => readonly ChangeReader[])[] = [];
 
   constructor(parts: ClusterChangesParts) {
@@ -63,7 +63,7 @@ export class ClusterChanges {
     this.#changes = leaderReads.define("changes", ({ storage }, request, signal) =>
       changesPage(storage.changes, request, clock, signal),
     );
-    this.#borders = leaderReads.define("borders", ({ storage }, request) => bordersPage(storage.changes, request));
+    this.#horizons = leaderReads.define("horizons", ({ storage }, request) => horizonsPage(storage.changes, request));
   }
 
   /** Returns a position after all acknowledged writes. */
@@ -103,18 +103,22 @@ export class ClusterChanges {
     }
   }
 
-  /** Returns the borders of the matching series, or only those after a time. Call it after reading the rows. */
-  async borders(patterns: readonly PathPattern[], how: LeaderReadOptions, after?: bigint): Promise<readonly Border[]> {
+  /** Returns the horizons of the matching series, or only those after a time. Call it after reading the rows. */
+  async horizons(
+    patterns: readonly PathPattern[],
+    how: LeaderReadOptions,
+    after?: bigint,
+  ): Promise<readonly Horizon[]> {
     const asked = { patterns: patterns.map(({ loggedText }) => loggedText), after: after?.toString() };
     const all = await this.#parts.leaderReads.inEveryGroup(how, async (group) => {
-      const borders: Border[] = [];
+      const horizons: Horizon[] = [];
       for (let isLast = false; !isLast; ) {
-        const page = await this.#borders(group, { ...asked, afterPath: borders.at(-1)?.path ?? "" }, how);
-        for (const [path, time, isDatabase] of page.borders)
-          borders.push({ path, time: BigInt(time), ...(isDatabase && { isDatabase }) });
+        const page = await this.#horizons(group, { ...asked, afterPath: horizons.at(-1)?.path ?? "" }, how);
+        for (const [path, time, isDatabase] of page.horizons)
+          horizons.push({ path, time: BigInt(time), ...(isDatabase && { isDatabase }) });
         isLast = page.isLast;
       }
-      return borders;
+      return horizons;
     });
     return all.flat();
   }

@@ -27,7 +27,7 @@ const RETRY_MS = 10_000;
 
 /** Keeps the marks of a replica while they have readers, and names the history of its group on the leader. */
 export class ChangeTracking {
-  /** Sets the first borders right after an upgrade, before late rows move the first points. Tick it on the leader. */
+  /** Sets the first horizons right after an upgrade, before late rows move the first points. Tick it on the leader. */
   readonly upgradeTask: PeriodicTask;
   readonly #parts: ChangeTrackingParts;
   #naming: Promise<void> | undefined;
@@ -37,7 +37,7 @@ export class ChangeTracking {
   constructor(parts: ChangeTrackingParts) {
     this.#parts = parts;
     this.upgradeTask = new PeriodicTask(parts, {
-      name: "set_borders",
+      name: "set_horizons",
       failureMessage: "finding the first point of each device failed; retrying later",
       logFields: () => ({ group: groupName(parts.group) }),
       retryMs: RETRY_MS,
@@ -74,7 +74,7 @@ export class ChangeTracking {
   }
 
   async #proposeName(): Promise<void> {
-    const { clock, random, metaState, confirmMeta, leaderLog, time, writeTimeoutMs } = this.#parts;
+    const { clock, random, logger, group, metaState, confirmMeta, leaderLog, time, writeTimeoutMs } = this.#parts;
     const log = leaderLog();
     await confirmMeta();
     await log.drain(new Deadline(clock, writeTimeoutMs));
@@ -82,7 +82,10 @@ export class ChangeTracking {
     const append = (command: Command): Promise<unknown> =>
       log.append(encodeCommand(undefined, command, epoch), NO_EFFECTS, new Deadline(clock, writeTimeoutMs));
     if (metaState.hasUntrackedData && !changes.hasBegun)
-      for await (const command of changes.firstBorders(time.nowTicks(), this.upgradeTask.signal)) await append(command);
-    if (changes.history === 0) await append({ kind: "nameHistory", name: randomId(random) });
+      for await (const command of changes.firstHorizons(time.nowTicks(), this.upgradeTask.signal))
+        await append(command);
+    if (changes.history !== 0) return;
+    await append({ kind: "nameHistory", name: randomId(random) });
+    logger.info("tracking changes", { group: groupName(group) });
   }
 }

@@ -21,7 +21,7 @@ export interface RemovalsParts {
   readonly visibleFrom: () => (device: string) => bigint;
 }
 
-/** Adds the `Removal` to the commands that remove rows, on the leader of a data group. It raises the borders. */
+/** Adds the `Removal` to the commands that remove rows, on the leader of a data group. It raises the horizons. */
 export class Removals {
   readonly #parts: RemovalsParts;
 

@@ -37,7 +37,7 @@ export class Versions implements MetaPart<VersionCommand, StoredVersions> {
     this.#hasData = hasData;
   }
 
-  /** True if the cluster had data before the feature `changesSince`. Rows may then be gone without a border. */
+  /** True if the cluster had data before the feature `changesSince`. Rows may then be gone without a horizon. */
   get hasUntrackedData(): boolean {
     return this.#hasUntrackedData;
   }

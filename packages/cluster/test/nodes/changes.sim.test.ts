@@ -40,10 +40,10 @@ it("reports the changes of all groups through any node, and stays exact after a 
     expect(found).toMatchObject({ deletions: [{ kind: "delete", devices: [{ path: "root.db.d0" }] }], gaps: [] });
     const next = await changes.since({ position: found.position, patterns: ALL_SERIES }, within(nodes));
     expect(next).toMatchObject({ devices: [], deletions: [], gaps: [] });
-    expect(await changes.borders(ALL_SERIES, within(nodes))).toEqual([]);
+    expect(await changes.horizons(ALL_SERIES, within(nodes))).toEqual([]);
   }));
 
-it("sends changes and borders that exceed a page", () =>
+it("sends changes and horizons that exceed a page", () =>
   simulate(async (nodes) => {
     const one = await form(nodes, 1);
     const { changes } = one.cluster;
@@ -62,7 +62,7 @@ it("sends changes and borders that exceed a page", () =>
       expect(sorted(deletions.flatMap((deletion) => deletion.devices.map(({ path }) => path)))).toEqual(numbers);
     }
     expect(found.gaps).toEqual([{ device: undefined, from: 5n, to: 5n, cause: "trimmed" }]);
-    expect(sorted((await changes.borders(ALL_SERIES, within(nodes))).map(({ path }) => path))).toEqual(numbers);
+    expect(sorted((await changes.horizons(ALL_SERIES, within(nodes))).map(({ path }) => path))).toEqual(numbers);
   }));
 
 it("refuses the requests that a fence has acknowledged", () =>
@@ -116,7 +116,7 @@ it("lets expiry wait for the rows that a reader has not seen, however old they a
     expect((await changes.since({ position: found.position, patterns: ALL_SERIES }, within(nodes))).gaps).toEqual([]);
     const { gaps } = await changes.since({ position, patterns: ALL_SERIES }, within(nodes));
     expect(gaps).toMatchObject([{ device: B, cause: "expired" }]);
-    expect((await changes.borders(ALL_SERIES, within(nodes))).map(({ path }) => path)).toEqual([A, B]);
+    expect((await changes.horizons(ALL_SERIES, within(nodes))).map(({ path }) => path)).toEqual([A, B]);
   }));
 
 it("lets expiry wait for the windows that a reader has not computed", () =>
@@ -148,7 +148,7 @@ it("does not compact files across a saved position", () =>
     expect(nodes.replica(1).storage.files()).toMatchObject([{ points: 2 }, { points: 2 }]);
   }));
 
-it("stores nothing new before version 7, and then puts the borders at the first points", () =>
+it("stores nothing new before version 7, and then puts the horizons at the first points", () =>
   simulate(async (nodes) => {
     const one = await form(nodes, 1, { clusterVersion: 6 });
     await writePoints(one, [
@@ -157,7 +157,7 @@ it("stores nothing new before version 7, and then puts the borders at the first 
     ]);
     await deletePoints(one, A, MIN_TIME, 9n);
     await expect(one.cluster.changes.now(within(nodes))).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    expect(await nodes.replica(1, GROUP).storage.changes.borders(ALL_SERIES)).toEqual([]);
+    expect(await nodes.replica(1, GROUP).storage.changes.horizons(ALL_SERIES)).toEqual([]);
 
     await nodes.stop(1);
     const upgraded = await nodes.start(1, { changes: { clusterVersion: NEWEST_CLUSTER_VERSION } });
@@ -166,5 +166,5 @@ it("stores nothing new before version 7, and then puts the borders at the first 
       [A, 15n],
       [B, 15n],
     ]);
-    expect(await upgraded.cluster.changes.borders(ALL_SERIES, within(nodes))).toEqual([{ path: A, time: 20n }]);
+    expect(await upgraded.cluster.changes.horizons(ALL_SERIES, within(nodes))).toEqual([{ path: A, time: 20n }]);
   }));

@@ -1,11 +1,11 @@
-/* Reads a replica's borders, and finds the changes since a position that it can no longer report. */
+/* Reads a replica's horizons, and finds the changes since a position that it can no longer report. */
 
 import type { Pacer } from "@ringtide/common";
 import { MIN_TIME } from "@ringtide/tsfile";
-import type { Border, Gap, LogPosition } from "../api.ts";
+import type { Gap, Horizon, LogPosition } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { ALL_TIMES, earlier, later } from "../reads.ts";
-import type { BorderRecord, Edge } from "../store/change-records.ts";
+import type { Edge, HorizonRecord } from "../store/change-records.ts";
 import type { SeriesPatterns } from "./series-patterns.ts";
 
 const ITEMS_PER_STEP = 256;
@@ -13,19 +13,19 @@ const ITEMS_PER_STEP = 256;
 const MAX_GAP_CHARACTERS = 256 * 1024;
 const GAP_CHARACTERS = 80;
 
-export async function findBorders(
+export async function findHorizons(
   state: ReplicaState,
   patterns: SeriesPatterns,
   after: bigint,
   pacer: Pacer,
-): Promise<readonly Border[]> {
-  const borders: Border[] = [];
-  const visit = ({ path, subject }: BorderRecord, edges: readonly Edge[]): void => {
+): Promise<readonly Horizon[]> {
+  const horizons: Horizon[] = [];
+  const visit = ({ path, subject }: HorizonRecord, edges: readonly Edge[]): void => {
     const time = edges.map((edge) => edge.time).reduce(later);
-    borders.push(subject === "database" ? { path, time, isDatabase: true } : { path, time });
+    horizons.push(subject === "database" ? { path, time, isDatabase: true } : { path, time });
   };
-  await forEachBorder(state, patterns, ({ time }) => time > after, visit, pacer);
-  return borders.sort((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)));
+  await forEachHorizon(state, patterns, ({ time }) => time > after, visit, pacer);
+  return horizons.sort((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)));
 }
 
 export async function findGaps(
@@ -37,7 +37,7 @@ export async function findGaps(
   // A reader that has seen nothing has missed nothing.
   if (since.index === 0) return [];
   const after = state.history.indexOf(since);
-  const gaps = state.borders.newestVersion > after ? limited(await removedRows(state, after, patterns, pacer)) : [];
+  const gaps = state.horizons.newestVersion > after ? limited(await removedRows(state, after, patterns, pacer)) : [];
   const { name, lostDeletion, lostFile } = state.history.record;
   if (since.history !== name) gaps.push({ device: undefined, ...ALL_TIMES, cause: "fork" });
   if (lostDeletion > after) gaps.push({ device: undefined, ...ALL_TIMES, cause: "deletions" });
@@ -59,14 +59,16 @@ function limited(gaps: Gap[]): Gap[] {
   );
 }
 
-/** A border's version is that of a whole file or buffer. The marks can tell whether it has really had such rows. */
+/** A horizon's version is that of a whole file or buffer. The marks can tell whether it has really had such rows. */
 async function removedRows(state: ReplicaState, after: number, patterns: SeriesPatterns, pacer: Pacer): Promise<Gap[]> {
-  const found: (readonly [BorderRecord, Edge])[] = [];
-  const visit = (record: BorderRecord, edges: readonly Edge[]): void => {
+  const found: (readonly [HorizonRecord, Edge])[] = [];
+  const visit = (record: HorizonRecord, edges: readonly Edge[]): void => {
     for (const edge of edges) found.push([record, edge]);
   };
-  await forEachBorder(state, patterns, ({ version }) => version > after, visit, pacer);
-  const firstTimes = found.length === 0 ? undefined : await firstTimesAfter(state, after, pacer);
+  await forEachHorizon(state, patterns, ({ version }) => version > after, visit, pacer);
+  if (found.length === 0) return [];
+  const maxTime = found.map(([, { time }]) => time).reduce(later);
+  const firstTimes = await firstTimesAfter(state, after, maxTime, pacer);
   return found.flatMap(([{ id, subject, path, earlierVersion }, { time, expiredVersion }]): Gap[] => {
     const isKnown = firstTimes !== undefined && subject !== "database" && earlierVersion <= after;
     const from = isKnown ? firstTimes.get(id) : MIN_TIME;
@@ -80,14 +82,14 @@ async function removedRows(state: ReplicaState, after: number, patterns: SeriesP
 async function firstTimesAfter(
   state: ReplicaState,
   after: number,
+  maxTime: bigint,
   pacer: Pacer,
 ): Promise<ReadonlyMap<number, bigint> | undefined> {
-  const marks = state.marks.between(after, Number.POSITIVE_INFINITY);
+  const marks = state.marks.between(after, Number.POSITIVE_INFINITY, maxTime);
   if (marks === undefined) return undefined;
   const times = new Map<number, bigint>();
   for (let mark = 0; mark < marks.count; mark++) {
     if (mark % ITEMS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
-    if (marks.indexAt(mark) <= after) continue;
     const from = marks.fromAt(mark);
     const known = times.get(marks.deviceIdAt(mark));
     if (known === undefined || from < known) times.set(marks.deviceIdAt(mark), from);
@@ -96,15 +98,15 @@ async function firstTimesAfter(
 }
 
 /** Visits the records that have wanted edges of matching series. Databases come last, as devices may move to them. */
-async function forEachBorder(
-  { borders }: ReplicaState,
+async function forEachHorizon(
+  { horizons }: ReplicaState,
   patterns: SeriesPatterns,
   isWanted: (edge: Edge) => boolean,
-  visit: (record: BorderRecord, edges: readonly Edge[]) => void,
+  visit: (record: HorizonRecord, edges: readonly Edge[]) => void,
   pacer: Pacer,
 ): Promise<void> {
   let count = 0;
-  for (const record of borders.devices()) {
+  for (const record of horizons.devices()) {
     if (++count % ITEMS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
     if (!record.edges.some(isWanted) || !patterns.mayMatch(record.path)) continue;
     const isMatching = ({ measurements }: Edge): boolean =>
@@ -112,6 +114,6 @@ async function forEachBorder(
     const edges = record.edges.filter((edge) => isWanted(edge) && isMatching(edge));
     if (edges.length > 0) visit(record, edges);
   }
-  for (const record of borders.databases())
+  for (const record of horizons.databases())
     if (record.edges.some(isWanted) && patterns.mayMatchBelow(record.path)) visit(record, record.edges);
 }

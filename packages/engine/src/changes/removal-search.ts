@@ -117,14 +117,14 @@ export class ReplicaRemovalSearch implements RemovalSearch {
     return open;
   }
 
-  /** Points that the TTL hides do not count, because users do not see them. Neither do late ones before a border. */
+  /** Points that the TTL hides do not count, because users do not see them. Neither do late ones before a horizon. */
   #rangeBefore({ device, steps, next, through }: Candidate): TimeRange {
     const { from, ids } = steps[next] as Step;
     if (from === MIN_TIME) return { from, to: from - 1n };
     let first = later(this.#request.visibleFrom(device.path), through === undefined ? MIN_TIME : through + 1n);
-    for (const { time, measurements } of this.#parts.replica.state.borders.of(device.path)?.edges ?? []) {
-      const bordered = measurements?.filter((name) => ids.has(device.find(name)?.id ?? 0));
-      if (bordered === undefined || bordered.length === ids.size) first = later(first, time);
+    for (const { time, measurements } of this.#parts.replica.state.horizons.of(device.path)?.edges ?? []) {
+      const affected = measurements?.filter((name) => ids.has(device.find(name)?.id ?? 0));
+      if (affected === undefined || affected.length === ids.size) first = later(first, time);
     }
     return { from: first, to: from - 1n };
   }
@@ -179,9 +179,9 @@ export class ReplicaRemovalSearch implements RemovalSearch {
       if (candidate?.through !== undefined && from <= candidate.through)
         this.#note(candidate, Number.MAX_SAFE_INTEGER, to);
     }
-    // One point with a wrong time must not put the border into the future.
+    // One point with a wrong time must not put the horizon into the future.
     const newest = earlier(this.#newest, this.#request.now);
-    const groups = new Map<string, { readonly ids: number[]; readonly through: bigint; readonly border: bigint }>();
+    const groups = new Map<string, { readonly ids: number[]; readonly through: bigint; readonly horizon: bigint }>();
     let last: Candidate | undefined;
     let runs: number[] | undefined;
     for (const candidate of Array.from(this.#candidates.values()).sort((a, b) => a.device.id - b.device.id)) {
@@ -195,7 +195,11 @@ export class ReplicaRemovalSearch implements RemovalSearch {
         continue;
       }
       const key = `${through} ${hasRows}`;
-      const group = groups.get(key) ?? { ids: [], through, border: hasRows ? earlier(through, newest) + 1n : MIN_TIME };
+      const group = groups.get(key) ?? {
+        ids: [],
+        through,
+        horizon: hasRows ? earlier(through, newest) + 1n : MIN_TIME,
+      };
       groups.set(key, group);
       runs = group.ids;
       runs.push(device.id, device.id + 1);

@@ -1,21 +1,22 @@
 import { type Clock, Pacer, type PathPattern, RingtideError, type SlotStrategy, slotOf } from "@ringtide/common";
-import { MIN_TIME } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type {
-  Border,
   ChangedDeletion,
   ChangedDevice,
   ChangeTracker,
   Gap,
+  Horizon,
   LogPosition,
   RemovalRequest,
   RemovalSearch,
   ScanOutput,
   ScanRequest,
-  SetBordersCommand,
+  SetHorizonsCommand,
   SlotRun,
   SpansRequest,
 } from "../api.ts";
 import { decodeKeptDeletions } from "../feeds/kept-deletions.ts";
+import type { DataFile } from "../files/data-file.ts";
 import type { Captured } from "../memory/state.ts";
 import type { ReadLimits } from "../reading/eras.ts";
 import { scan } from "../reading/scan.ts";
@@ -24,7 +25,7 @@ import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { ownsSlot } from "../store/records.ts";
 import type { Store } from "../store/store.ts";
 import { firstPoints } from "./first-points.ts";
-import { findBorders, findGaps } from "./gaps.ts";
+import { findGaps, findHorizons } from "./gaps.ts";
 import { ReplicaRemovalSearch } from "./removal-search.ts";
 import { SeriesPatterns } from "./series-patterns.ts";
 import { spansOfMarks, spansOfSources } from "./spans.ts";
@@ -44,8 +45,8 @@ interface ChangesParts {
   readonly clock: Clock;
 }
 
-/** One `setBorders` command names at most this many devices. */
-const BORDERS_A_COMMAND = 4096;
+/** One `setHorizons` command names at most this many devices. */
+const HORIZONS_A_COMMAND = 4096;
 
 /** Answers for the changes of one replica. `ChangeTracker` documents each call. */
 export class Changes implements ChangeTracker {
@@ -85,7 +86,7 @@ export class Changes implements ChangeTracker {
     const { replica, hold, joinTicks, clock } = this.#parts;
     if (request.after >= request.upTo) return;
     const tools = { joinTicks, pacer: new Pacer(clock) };
-    const marks = replica.state.marks.between(request.after, request.upTo);
+    const marks = replica.state.marks.between(request.after, request.upTo, request.maxTime ?? MAX_TIME);
     if (marks !== undefined) return yield* spansOfMarks(replica, marks, request, tools);
     const release = hold();
     try {
@@ -133,14 +134,21 @@ export class Changes implements ChangeTracker {
     return findGaps(replica.state, since, new SeriesPatterns(patterns), new Pacer(clock));
   }
 
-  borders(patterns: readonly PathPattern[], after = MIN_TIME): Promise<readonly Border[]> {
+  horizons(patterns: readonly PathPattern[], after = MIN_TIME): Promise<readonly Horizon[]> {
     const { replica, clock } = this.#parts;
-    return findBorders(replica.state, new SeriesPatterns(patterns), after, new Pacer(clock));
+    return findHorizons(replica.state, new SeriesPatterns(patterns), after, new Pacer(clock));
   }
 
   scanAfter(index: number, request: ScanRequest): AsyncGenerator<ScanOutput> {
     const { replica, limits, clock } = this.#parts;
-    const files = () => replica.files().filter(({ record }) => record.order > index);
+    let all: readonly DataFile[] | undefined;
+    let newer: readonly DataFile[] = [];
+    // A scan takes another array for a change of the files, and captures its devices again.
+    const files = (): readonly DataFile[] => {
+      if (all !== replica.files()) newer = replica.files().filter(({ record }) => record.order > index);
+      all = replica.files();
+      return newer;
+    };
     return scan({ ...replica, files }, request, limits, new Pacer(clock));
   }
 
@@ -154,14 +162,14 @@ export class Changes implements ChangeTracker {
     return new ReplicaRemovalSearch({ replica, scan: this.#scan, pacer: new Pacer(clock) }, request);
   }
 
-  async *firstBorders(now: bigint, signal: AbortSignal): AsyncGenerator<SetBordersCommand> {
+  async *firstHorizons(now: bigint, signal: AbortSignal): AsyncGenerator<SetHorizonsCommand> {
     const devices = Array.from(this.#parts.replica.state.schema.devices());
-    for (let at = 0; at < devices.length; at += BORDERS_A_COMMAND) {
-      const matched = devices.slice(at, at + BORDERS_A_COMMAND).map((device) => ({ device, ids: device.seriesIds }));
+    for (let at = 0; at < devices.length; at += HORIZONS_A_COMMAND) {
+      const matched = devices.slice(at, at + HORIZONS_A_COMMAND).map((device) => ({ device, ids: device.seriesIds }));
       const release = this.#parts.hold();
       const times = await firstPoints(this.#scan, matched, { ...ALL_TIMES, to: now }, signal).finally(release);
-      const borders = matched.map(({ device }, i) => ({ deviceId: device.id, time: times[i] ?? now }));
-      yield { kind: "setBorders", borders };
+      const horizons = matched.map(({ device }, i) => ({ deviceId: device.id, time: times[i] ?? now }));
+      yield { kind: "setHorizons", horizons };
     }
   }
 }

@@ -59,6 +59,13 @@ export class SeriesPatterns {
     return ids.sort();
   }
 
+  /** Like `candidateIds`, but undefined if there are more than `limit`. */
+  fewIds(schema: Schema, limit: number): ReadonlySet<number> | undefined {
+    const lists = this.#tops.map((top) => schema.devicesBelow(top));
+    if (lists.reduce((count, { length }) => count + length, 0) > limit) return undefined;
+    return new Set(lists.flat().map(({ id }) => id));
+  }
+
   #takesAllOf(device: string): boolean {
     return this.#subtrees.some((path) => isPrefixPath(path, device));
   }

@@ -30,24 +30,28 @@ export async function* spansOfMarks(
   request: SpansRequest,
   { joinTicks, pacer }: SpanTools,
 ): AsyncGenerator<NumberedDevice> {
-  const { after, fromId = 0, maxTime = MAX_TIME, signal } = request;
+  const { after, fromId = 0, signal } = request;
+  const patterns = new SeriesPatterns(request.patterns);
+  // A reader of a few devices must not pay for the rows of a fleet.
+  const few = marks.count > MARKS_PER_STEP ? patterns.fewIds(state.schema, marks.count / 4) : undefined;
   const byDevice = new Map<number, number[]>();
   for (let mark = 0; mark < marks.count; mark++) {
     if (mark % MARKS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
     const id = marks.deviceIdAt(mark);
-    if (id < fromId || marks.indexAt(mark) <= after || marks.fromAt(mark) > maxTime) continue;
+    if (id < fromId || few?.has(id) === false) continue;
     const own = byDevice.get(id);
     if (own === undefined) byDevice.set(id, [mark]);
     else own.push(mark);
   }
-  const patterns = new SeriesPatterns(request.patterns);
   for (const id of Float64Array.from(byDevice.keys()).sort()) {
     if (pacer.isDue) await pacer.pace();
     signal.throwIfAborted();
     const device = state.schema.table.device(id);
     if (device === undefined || !patterns.matches(device)) continue;
-    const ranges = (byDevice.get(id) as number[]).map((mark) => ({ from: marks.fromAt(mark), to: marks.toAt(mark) }));
-    yield { id, device: device.path, spans: joined(ranges, joinTicks), isExact: true };
+    const own = byDevice.get(id) as number[];
+    const isExact = own.every((mark) => marks.firstIndexAt(mark) > after);
+    const ranges = own.map((mark) => ({ from: marks.fromAt(mark), to: marks.toAt(mark) }));
+    yield { id, device: device.path, spans: joined(ranges, joinTicks), isExact };
   }
 }
 

@@ -16,7 +16,7 @@ import { isAheadNumber } from "../feeds/origins.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
-import { EntryBorders, setBorders } from "./entry-borders.ts";
+import { EntryHorizons, setHorizons } from "./entry-horizons.ts";
 import { missingOf } from "./import.ts";
 import { type CreationRules, insertBlocks, insertRows, planBatch } from "./inserts.ts";
 import { type Matched, matchChosen, matchDevices, matchItem, matchStorageGroup, matchTemplate } from "./matches.ts";
@@ -32,7 +32,7 @@ interface EntryRules extends CreationRules {
 /** The log entry that contains a deletion. */
 interface Deleter extends Pick<EntryRules, "visible"> {
   readonly index: number;
-  readonly borders: EntryBorders;
+  readonly horizons: EntryHorizons;
   readonly mark?: DeletionMark | undefined;
 }
 
@@ -131,8 +131,8 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
     case "nameHistory":
       state.history.name(command.name);
       return 0;
-    case "setBorders":
-      return setBorders(state, command);
+    case "setHorizons":
+      return setHorizons(state, command);
     default:
       return remove(state, index, command, rules);
   }
@@ -146,8 +146,8 @@ type RemovingCommand = Extract<
 function remove(state: ReplicaState, index: number, command: RemovingCommand, rules: EntryRules): number {
   const { schema } = state;
   const isExpiry = command.kind === "expireData" || command.kind === "expireDevices";
-  const borders = new EntryBorders(state, index, rules.removal, isExpiry);
-  const entry = { index, borders, visible: rules.visible, mark: isExpiry ? undefined : command.mark };
+  const horizons = new EntryHorizons(state, index, rules.removal, isExpiry);
+  const entry = { index, horizons, visible: rules.visible, mark: isExpiry ? undefined : command.mark };
   switch (command.kind) {
     case "deactivateTemplate": {
       const matched = matchTemplate(schema, command);
@@ -164,7 +164,7 @@ function remove(state: ReplicaState, index: number, command: RemovingCommand, ru
     case "expireData": {
       if (command.lackedBy.length > 0) state.feeds.lose(command.lackedBy, command);
       const matched = matchDevices(schema, command.devices);
-      borders.raise(matched);
+      horizons.raise(matched);
       return deletePoints(state, index, matched, MIN_TIME, command.to);
     }
     case "expireDevices":
@@ -178,7 +178,7 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
   const missing = missingOf(command, state.origins);
   const last = missing.at(-1);
   if (last === undefined) return 0;
-  const entry = { index, visible, borders: new EntryBorders(state, index, rules.removal, false) };
+  const entry = { index, visible, horizons: new EntryHorizons(state, index, rules.removal, false) };
   let affected = 0;
   for (const item of missing) {
     if (item.kind !== "deletion") continue;
@@ -222,8 +222,8 @@ function expireDevices(state: ReplicaState, expiry: Deleter, { devices, flushInd
   return removeSeries(state, expiry, matched);
 }
 
-function removeSeries(state: ReplicaState, { index, borders }: Deleter, matched: Matched): number {
-  borders.remove(matched);
+function removeSeries(state: ReplicaState, { index, horizons }: Deleter, matched: Matched): number {
+  horizons.remove(matched);
   const count = deletePoints(state, index, matched, MIN_TIME, MAX_TIME);
   for (const { device, ids } of matched) state.deleteSeries(device, ids);
   return count;
@@ -234,9 +234,9 @@ function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { fro
   if (from > to) return 0;
   if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false, state.schema.nextSeriesId);
   const { trimmed = [], others = [] } = Object.groupBy(matched, (match) =>
-    entry.borders.trims(match, from) ? "trimmed" : "others",
+    entry.horizons.trims(match, from) ? "trimmed" : "others",
   );
-  entry.borders.raise(trimmed);
+  entry.horizons.raise(trimmed);
   retain(state, entry, trimmed, { from, to, dropsSeries: false, isTrim: true });
   retain(state, entry, others, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);

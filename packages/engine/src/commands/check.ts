@@ -253,7 +253,7 @@ function* checkWrite(
     case "replaceFile":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");
     case "nameHistory":
-    case "setBorders":
+    case "setHorizons":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the commands that begin a history");
     case "dropStorageGroup":
       splitPath(command.storageGroup);

@@ -76,7 +76,7 @@ const KIND_CODES = {
   insertBatches: 25,
   widenSeries: 29,
   nameHistory: 60,
-  setBorders: 61,
+  setHorizons: 61,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
@@ -271,9 +271,9 @@ function writeBody(writer: ByteWriter, command: Command): void {
     case "nameHistory":
       writer.u53(command.name);
       break;
-    case "setBorders":
-      writer.u32(command.borders.length);
-      for (const { deviceId, time } of command.borders) writer.u32(deviceId).i64(time);
+    case "setHorizons":
+      writer.u32(command.horizons.length);
+      for (const { deviceId, time } of command.horizons) writer.u32(deviceId).i64(time);
       break;
   }
 }
@@ -403,7 +403,7 @@ export function withRemoval(payload: Uint8Array, { trimmed, version, isGuessed }
     .u53(version)
     .u8(isGuessed ? 1 : 0)
     .u32(trimmed.length);
-  for (const { ids, through, border } of trimmed) writeIdRuns(writer.i64(through).i64(border), ids);
+  for (const { ids, through, horizon } of trimmed) writeIdRuns(writer.i64(through).i64(horizon), ids);
   const whole = concatBytes([payload, writer.view()]);
   whole[1] = (payload[1] ?? 0) | HAS_REMOVAL;
   return whole;
@@ -412,7 +412,7 @@ export function withRemoval(payload: Uint8Array, { trimmed, version, isGuessed }
 function readRemoval(reader: ByteReader): Removal {
   const version = reader.u53();
   const isGuessed = reader.u8() === 1;
-  const trimmed = readList(reader, 20, (one) => ({ through: one.i64(), border: one.i64(), ids: readIdRuns(one) }));
+  const trimmed = readList(reader, 20, (one) => ({ through: one.i64(), horizon: one.i64(), ids: readIdRuns(one) }));
   return { trimmed, version, isGuessed };
 }
 
@@ -562,16 +562,19 @@ function readBody(reader: ByteReader, kind: number, numbered?: readonly KnownPat
     case KIND_CODES.dropStorageGroup:
       return { kind: "dropStorageGroup", storageGroup: reader.text() };
     default:
-      return readBorderCommand(reader, kind);
+      return readHorizonCommand(reader, kind);
   }
 }
 
-function readBorderCommand(reader: ByteReader, kind: number): Command & Write {
+function readHorizonCommand(reader: ByteReader, kind: number): Command & Write {
   switch (kind) {
     case KIND_CODES.nameHistory:
       return { kind: "nameHistory", name: reader.u53() };
-    case KIND_CODES.setBorders:
-      return { kind: "setBorders", borders: readList(reader, 12, (one) => ({ deviceId: one.u32(), time: one.i64() })) };
+    case KIND_CODES.setHorizons:
+      return {
+        kind: "setHorizons",
+        horizons: readList(reader, 12, (one) => ({ deviceId: one.u32(), time: one.i64() })),
+      };
     default:
       return reader.fail(`unknown command kind ${kind}`);
   }

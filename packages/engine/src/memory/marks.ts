@@ -1,4 +1,4 @@
-import { type BlockView, ERA_SPAN, type RowBatch, type RowFormat } from "@ringtide/tsfile";
+import { type BlockView, ERA_SPAN, eraOf, type RowBatch, type RowFormat } from "@ringtide/tsfile";
 
 /** A mark has three doubles and two 32-bit integers. Its times are offsets in its era. */
 const DOUBLES = 4;
@@ -7,7 +7,10 @@ const TO = 1;
 const INDEX = 2;
 const INTEGERS = 8;
 const DEVICE = 6;
-const ERA = 7;
+/** Its era, and in the low bits the number of log entries from its first row to its last. */
+const ERA_AND_ENTRIES = 7;
+const ENTRY_BITS = 16;
+const MAX_ENTRIES = 2 ** ENTRY_BITS - 1;
 /** Includes its share of `#newest`. */
 const MARK_BYTES = 36;
 
@@ -22,7 +25,7 @@ interface Seal {
   to: number;
 }
 
-/** A copy of consecutive marks. */
+/** A copy of some marks. */
 export class MarkList {
   readonly count: number;
   readonly #doubles: Float64Array;
@@ -35,13 +38,14 @@ export class MarkList {
     this.#doubles = new Float64Array(integers.buffer);
   }
 
-  deviceIdAt(mark: number): number {
-    return (this.#integers[mark * INTEGERS + DEVICE] as number) >>> 0;
+  /** The log index of the mark's first row. */
+  firstIndexAt(mark: number): number {
+    const entries = (this.#integers[mark * INTEGERS + ERA_AND_ENTRIES] as number) & MAX_ENTRIES;
+    return (this.#doubles[mark * DOUBLES + INDEX] as number) - entries;
   }
 
-  /** The log index of the mark's newest row. */
-  indexAt(mark: number): number {
-    return this.#doubles[mark * DOUBLES + INDEX] as number;
+  deviceIdAt(mark: number): number {
+    return (this.#integers[mark * INTEGERS + DEVICE] as number) >>> 0;
   }
 
   fromAt(mark: number): bigint {
@@ -53,7 +57,7 @@ export class MarkList {
   }
 
   #baseAt(mark: number): bigint {
-    const era = this.#integers[mark * INTEGERS + ERA] as number;
+    const era = (this.#integers[mark * INTEGERS + ERA_AND_ENTRIES] as number) >> ENTRY_BITS;
     let base = this.#bases.get(era);
     if (base === undefined) {
       base = BigInt(era) * ERA_SPAN;
@@ -94,7 +98,7 @@ export class Marks {
   keep(bytes: number, index: number): void {
     const isWanted = bytes > 0;
     if (isWanted === this.#capacity > 0) return;
-    this.#capacity = isWanted ? 2 ** Math.floor(Math.log2(Math.max(1, bytes / MARK_BYTES))) : 0;
+    this.#capacity = isWanted ? 2 ** (31 - Math.clz32(Math.max(1, bytes / MARK_BYTES))) : 0;
     this.#coversAfter = isWanted ? index : Number.POSITIVE_INFINITY;
     this.#integers = new Int32Array(0);
     this.#head = 0;
@@ -134,7 +138,10 @@ export class Marks {
     const isOpen = ((this.#head - 1 - last) & mask) < this.#open;
     if (isOpen && this.#integers[last * INTEGERS + DEVICE] === (deviceId | 0)) {
       const gap = from - (this.#doubles[last * DOUBLES + TO] as number);
-      if (gap >= 0 && gap <= this.#joinTicks && this.#integers[last * INTEGERS + ERA] === era) {
+      const packed = this.#integers[last * INTEGERS + ERA_AND_ENTRIES] as number;
+      const entries = (packed & MAX_ENTRIES) + index - (this.#doubles[last * DOUBLES + INDEX] as number);
+      if (gap >= 0 && gap <= this.#joinTicks && packed >> ENTRY_BITS === era && entries <= MAX_ENTRIES) {
+        this.#integers[last * INTEGERS + ERA_AND_ENTRIES] = (era << ENTRY_BITS) | entries;
         this.#doubles[last * DOUBLES + TO] = to;
         this.#doubles[last * DOUBLES + INDEX] = index;
         return;
@@ -152,7 +159,7 @@ export class Marks {
     doubles[place * DOUBLES + TO] = to;
     doubles[place * DOUBLES + INDEX] = index;
     this.#integers[place * INTEGERS + DEVICE] = deviceId;
-    this.#integers[place * INTEGERS + ERA] = era;
+    this.#integers[place * INTEGERS + ERA_AND_ENTRIES] = era << ENTRY_BITS;
     this.#newest[deviceId & (this.#size - 1)] = place;
     this.#next++;
     this.#open++;
@@ -168,19 +175,29 @@ export class Marks {
   }
 
   /**
-   * Returns the marks of the entries in (after, upTo], or undefined if the ring may lack some. There may be others, of
-   * which the caller can skip those with an index up to `after`.
+   * Returns the marks of the entries in (after, upTo] that begin up to `maxTime`, or undefined if the ring may lack some.
+   * There may be marks of later entries too.
    */
-  between(after: number, upTo: number): MarkList | undefined {
+  between(after: number, upTo: number, maxTime: bigint): MarkList | undefined {
     if (after < this.#coversAfter) return undefined;
     const first = Math.max(this.#seals.findLast(({ from }) => from <= after)?.next ?? 0, this.#next - this.#size);
     const end = this.#seals.find(({ to }) => to >= upTo)?.next ?? this.#next;
-    const count = Math.max(0, end - first);
-    const start = first % this.#size;
-    const beforeWrap = Math.min(count, this.#size - start);
-    const integers = new Int32Array(count * INTEGERS);
-    integers.set(this.#integers.subarray(start * INTEGERS, (start + beforeWrap) * INTEGERS));
-    integers.set(this.#integers.subarray(0, (count - beforeWrap) * INTEGERS), beforeWrap * INTEGERS);
-    return new MarkList(integers);
+    const maxEra = Number(eraOf(maxTime) / ERA_SPAN);
+    const maxOffset = Number(maxTime - eraOf(maxTime));
+    const doubles = this.#doubles;
+    const integers = this.#integers;
+    const mask = this.#size - 1;
+    const places: number[] = [];
+    for (let place = first % this.#size, left = end - first; left > 0; left--, place = (place + 1) & mask) {
+      const era = (integers[place * INTEGERS + ERA_AND_ENTRIES] as number) >> ENTRY_BITS;
+      if (era > maxEra || (era === maxEra && (doubles[place * DOUBLES + FROM] as number) > maxOffset)) continue;
+      if ((doubles[place * DOUBLES + INDEX] as number) > after) places.push(place);
+    }
+    const copy = new Int32Array(places.length * INTEGERS);
+    for (let mark = 0; mark < places.length; mark++) {
+      const start = (places[mark] as number) * INTEGERS;
+      for (let i = 0; i < INTEGERS; i++) copy[mark * INTEGERS + i] = integers[start + i] as number;
+    }
+    return new MarkList(copy);
   }
 }

@@ -11,8 +11,8 @@ import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
 import type { HistoryChanges } from "../store/change-records.ts";
 import type { Compaction, DeviceChange, StoredDevice } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
-import { Borders } from "./borders.ts";
 import { History } from "./history.ts";
+import { Horizons } from "./horizons.ts";
 import { MarkedDeletions } from "./marked-deletions.ts";
 import type { Marks } from "./marks.ts";
 import { Memtable } from "./memtable.ts";
@@ -262,7 +262,7 @@ export class ReplicaState {
   readonly feeds: FeedTable;
   readonly origins: Origins;
   readonly history: History;
-  readonly borders = new Borders();
+  readonly horizons = new Horizons();
   readonly marks: Marks;
   #memtable: Memtable;
   #flushIndex: number;
@@ -296,8 +296,8 @@ export class ReplicaState {
       state.deletions.add(deletion);
       if (pacer.isDue) await pacer.pace();
     }
-    for await (const border of stored.borders) {
-      state.borders.restore(border);
+    for await (const horizon of stored.horizons) {
+      state.horizons.restore(horizon);
       if (pacer.isDue) await pacer.pace();
     }
     return state;
@@ -431,7 +431,7 @@ export class ReplicaState {
       requests: this.requests.encodeWithTexts(),
       feeds: this.feeds.capture(),
       origins: this.origins.capture(),
-      history: { history: this.history.capture(), borders: this.borders.capture() },
+      history: { history: this.history.capture(), horizons: this.horizons.capture() },
     };
     this.#memtable = new Memtable(encoderVersion, undefined, this.marks);
     this.#flushIndex = index;

@@ -1,7 +1,7 @@
 import { allEnded, assert, type KvChange, makeDirectory, type SlotStrategy, slotOf, yieldTurn } from "@ringtide/common";
 import type { SlotRun } from "../api.ts";
 import { nameOf } from "../files/directory.ts";
-import { decodeBorder } from "../store/change-records.ts";
+import { decodeHorizon } from "../store/change-records.ts";
 import { decodeFile, encodeFile, encodeOwnership, ownsSlot } from "../store/records.ts";
 import { Keys, KeyTag, Store, type StoredState, type StoreEntry } from "../store/store.ts";
 import type { InstallOptions } from "./install.ts";
@@ -57,7 +57,7 @@ export async function splitReplica(options: SplitOptions): Promise<void> {
   let count = 0;
   for await (const entry of store.entries()) {
     const device = deviceOf(entry);
-    const slot = device === undefined ? slotOfBorder(entry, slotStrategy) : slotOfDevice.get(device);
+    const slot = device === undefined ? slotOfHorizon(entry, slotStrategy) : slotOfDevice.get(device);
     for (const part of parts) divide(batch, entry, part, slot, parent.group);
     if (++count % ENTRIES_A_TURN === 0) await yieldTurn(clock);
   }
@@ -82,10 +82,10 @@ function deviceOf([key]: StoreEntry): number | undefined {
   return key[0] === KeyTag.deletion ? NO_PREFIX.number(key, 1) : undefined;
 }
 
-/** Undefined for other records, and for the border of a database. */
-function slotOfBorder([key, value]: StoreEntry, strategy: SlotStrategy): number | undefined {
-  if (key[0] !== KeyTag.border) return undefined;
-  const { subject, path } = decodeBorder(NO_PREFIX.number(key, 0), value);
+/** Undefined for other records, and for the horizon of a database. */
+function slotOfHorizon([key, value]: StoreEntry, strategy: SlotStrategy): number | undefined {
+  if (key[0] !== KeyTag.horizon) return undefined;
+  const { subject, path } = decodeHorizon(NO_PREFIX.number(key, 0), value);
   return subject === "database" ? undefined : slotOf(path, strategy);
 }
 

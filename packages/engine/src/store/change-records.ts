@@ -47,8 +47,8 @@ export interface Edge {
 
 const SUBJECTS = ["device", "removedDevice", "database"] as const;
 
-/** The borders of a device, or those that removed devices have left to their database. */
-export interface BorderRecord {
+/** The horizons of a device, or those that removed devices have left to their database. */
+export interface HorizonRecord {
   /** The id that the device had at its last removal. A database has that of one of its removed devices. */
   readonly id: number;
   readonly subject: (typeof SUBJECTS)[number];
@@ -60,9 +60,9 @@ export interface BorderRecord {
 }
 
 /** The numbers of a record's key. */
-export type BorderKey = readonly [id: number, isDatabase: 0 | 1];
+export type HorizonKey = readonly [id: number, isDatabase: 0 | 1];
 
-export function borderKeyOf({ id, subject }: BorderRecord): BorderKey {
+export function horizonKeyOf({ id, subject }: HorizonRecord): HorizonKey {
   return [id, subject === "database" ? 1 : 0];
 }
 
@@ -71,10 +71,10 @@ export interface HistoryChanges {
   /** Undefined if it has not changed. */
   readonly history: HistoryRecord | undefined;
   /** Ordered by key. The record is undefined if it was removed. */
-  readonly borders: readonly (readonly [BorderKey, BorderRecord | undefined])[];
+  readonly horizons: readonly (readonly [HorizonKey, HorizonRecord | undefined])[];
 }
 
-export function encodeBorder({ subject, path, edges, earlierVersion }: BorderRecord): Uint8Array {
+export function encodeHorizon({ subject, path, edges, earlierVersion }: HorizonRecord): Uint8Array {
   const writer = new ByteWriter(64 + path.length).u8(VERSION).u8(SUBJECTS.indexOf(subject));
   writer.text(path).u53(earlierVersion).u8(edges.length);
   for (const { time, version, expiredVersion, measurements = [] } of edges) {
@@ -84,8 +84,8 @@ export function encodeBorder({ subject, path, edges, earlierVersion }: BorderRec
   return writer.finish();
 }
 
-export function decodeBorder(id: number, bytes: Uint8Array): BorderRecord {
-  const reader = open(bytes, `border of device ${id}`);
+export function decodeHorizon(id: number, bytes: Uint8Array): HorizonRecord {
+  const reader = open(bytes, `horizon of device ${id}`);
   const subject = SUBJECTS[reader.u8()] ?? reader.fail("unknown subject");
   const path = reader.text();
   const earlierVersion = reader.u53();

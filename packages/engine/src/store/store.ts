@@ -14,13 +14,13 @@ import type { FeedChanges, KeptSize } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, decodeOriginNote, encodeOriginNote, type KnownOrigin } from "../feeds/origins.ts";
 import type { Deletion } from "../sources/source.ts";
 import {
-  type BorderRecord,
-  decodeBorder,
   decodeHistory,
-  encodeBorder,
+  decodeHorizon,
   encodeHistory,
+  encodeHorizon,
   type HistoryChanges,
   type HistoryRecord,
+  type HorizonRecord,
   NO_HISTORY,
 } from "./change-records.ts";
 import {
@@ -59,7 +59,7 @@ export const KeyTag = {
   keptDeletion: 10,
   origin: 11,
   history: 12,
-  border: 13,
+  horizon: 13,
 } as const;
 export type KeyTag = (typeof KeyTag)[keyof typeof KeyTag];
 
@@ -166,7 +166,7 @@ export interface StoredState {
   readonly origins: readonly KnownOrigin[];
   readonly history: HistoryRecord;
   /** Read as they are iterated, like `devices`. */
-  readonly borders: AsyncIterable<BorderRecord>;
+  readonly horizons: AsyncIterable<HorizonRecord>;
 }
 
 /** A key without the group's prefix, and its value. */
@@ -243,7 +243,7 @@ export class Store {
           note: decodeOriginNote(value),
         })),
         history: (await this.#loadAll(KeyTag.history, (_key, value) => decodeHistory(value)))[0] ?? NO_HISTORY,
-        borders: this.#loadBorders(),
+        horizons: this.#loadHorizons(),
       };
     } catch (error) {
       throw asDamage(error);
@@ -311,10 +311,10 @@ export class Store {
     }
   }
 
-  async *#loadBorders(): AsyncGenerator<BorderRecord> {
+  async *#loadHorizons(): AsyncGenerator<HorizonRecord> {
     try {
-      for await (const [key, value] of this.#kv.entries(this.#keys.range(KeyTag.border)))
-        yield decodeBorder(this.#keys.number(key, 0), value);
+      for await (const [key, value] of this.#kv.entries(this.#keys.range(KeyTag.horizon)))
+        yield decodeHorizon(this.#keys.number(key, 0), value);
     } catch (error) {
       throw asDamage(error);
     }
@@ -402,12 +402,12 @@ export class Store {
     }
   }
 
-  async #addHistory(batch: KvChange[], { history, borders }: HistoryChanges): Promise<void> {
+  async #addHistory(batch: KvChange[], { history, horizons }: HistoryChanges): Promise<void> {
     if (history !== undefined)
       batch.push({ op: "put", key: this.#keys.key(KeyTag.history), value: encodeHistory(history) });
-    for (const [i, [numbers, record]] of borders.entries()) {
-      const key = this.#keys.key(KeyTag.border, ...numbers);
-      batch.push(record === undefined ? { op: "delete", key } : { op: "put", key, value: encodeBorder(record) });
+    for (const [i, [numbers, record]] of horizons.entries()) {
+      const key = this.#keys.key(KeyTag.horizon, ...numbers);
+      batch.push(record === undefined ? { op: "delete", key } : { op: "put", key, value: encodeHorizon(record) });
       if (i % DEVICES_A_TURN === DEVICES_A_TURN - 1) await yieldTurn(this.#clock);
     }
   }

@@ -39,7 +39,7 @@ const RECORDS: readonly number[] = [
   KeyTag.keptDeletion,
   KeyTag.origin,
   KeyTag.history,
-  KeyTag.border,
+  KeyTag.horizon,
 ];
 
 /**

@@ -6,7 +6,7 @@ import { encodeOriginNote } from "../feeds/origins.ts";
 import type { Captured, EncodedRequests } from "../memory/state.ts";
 import { positionsInOrder } from "../scanning/device-queue.ts";
 import type { Deletion } from "../sources/source.ts";
-import { encodeBorder, encodeHistory, type HistoryChanges } from "../store/change-records.ts";
+import { encodeHistory, encodeHorizon, type HistoryChanges } from "../store/change-records.ts";
 import {
   type DeviceChange,
   encodeCompaction,
@@ -93,13 +93,13 @@ export async function nextStateDigest(previous: string, change: Change, pacer: P
 }
 
 /** Adds nothing without changes, so that earlier releases compute the same digest. */
-async function digestHistory(parts: DigestParts, { history, borders }: HistoryChanges): Promise<void> {
+async function digestHistory(parts: DigestParts, { history, horizons }: HistoryChanges): Promise<void> {
   if (history !== undefined) parts.next.bytes(encodeHistory(history));
-  for (const [[id, isDatabase], record] of borders) {
+  for (const [[id, isDatabase], record] of horizons) {
     parts.next
       .u53(id)
       .u8(isDatabase)
-      .bytes(record === undefined ? GONE : encodeBorder(record));
+      .bytes(record === undefined ? GONE : encodeHorizon(record));
     await parts.passed();
   }
 }

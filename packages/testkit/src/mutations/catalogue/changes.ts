@@ -42,8 +42,8 @@ export const CHANGE_MUTATIONS: readonly Mutation[] = [
     what: "a reader is not told that deletions since its position are no longer retained",
   },
   {
-    name: "border-has-no-version",
-    file: `${ENGINE}/commands/entry-borders.ts`,
+    name: "horizon-has-no-version",
+    file: `${ENGINE}/commands/entry-horizons.ts`,
     pattern: "Math.min(index, removal?.version ?? 0)",
     replacement: "0",
     what: "rows that expire or are trimmed before a reader has seen them leave no gap",

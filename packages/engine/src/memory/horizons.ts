@@ -1,11 +1,11 @@
 import { endOfNode } from "@ringtide/common";
 import { later } from "../reads.ts";
 import type { Device } from "../schema/schema.ts";
-import { type BorderRecord, borderKeyOf, type Edge, type HistoryChanges } from "../store/change-records.ts";
+import { type Edge, type HistoryChanges, type HorizonRecord, horizonKeyOf } from "../store/change-records.ts";
 
-/** Beyond this many, removed devices leave their borders to their databases. */
+/** Beyond this many, removed devices leave their horizons to their databases. */
 const MAX_REMOVED_DEVICES = 10_000;
-/** A border of some series applies to all once their names have this many characters. */
+/** A horizon of some series applies to all once their names have this many characters. */
 const MAX_NAME_CHARACTERS = 4096;
 
 const NO_EDGES: readonly Edge[] = [];
@@ -16,19 +16,19 @@ type Subject = Pick<Device, "id" | "path">;
  * The times before which the rows of each device may have been removed for their age, or with their series. They depend
  * only on the log, and only rise.
  */
-export class Borders {
-  readonly #devices = new Map<string, BorderRecord>();
-  readonly #databases = new Map<string, BorderRecord>();
+export class Horizons {
+  readonly #devices = new Map<string, HorizonRecord>();
+  readonly #databases = new Map<string, HorizonRecord>();
   /** The paths of the records of removed devices. Some may exist again. */
   readonly #removed = new Set<string>();
   /** By `sortKeyOf`. */
-  #changed = new Map<number, BorderRecord | undefined>();
+  #changed = new Map<number, HorizonRecord | undefined>();
   #newestVersion = 0;
   /** The devices of one command mostly have the same edges, and then share them. */
   #lastRaise: { readonly before: readonly Edge[]; readonly by: Edge; readonly after: readonly Edge[] } | undefined;
   #lastRestored = NO_EDGES;
 
-  restore(record: BorderRecord): void {
+  restore(record: HorizonRecord): void {
     if (!areSameEdges(this.#lastRestored, record.edges)) this.#lastRestored = record.edges;
     this.#list({ ...record, edges: this.#lastRestored });
   }
@@ -38,16 +38,16 @@ export class Borders {
     return this.#newestVersion;
   }
 
-  of(path: string): BorderRecord | undefined {
+  of(path: string): HorizonRecord | undefined {
     return this.#devices.get(path);
   }
 
-  /** An iteration may go on while borders change. */
-  devices(): Iterable<BorderRecord> {
+  /** An iteration may go on while horizons change. */
+  devices(): Iterable<HorizonRecord> {
     return this.#devices.values();
   }
 
-  databases(): Iterable<BorderRecord> {
+  databases(): Iterable<HorizonRecord> {
     return this.#databases.values();
   }
 
@@ -56,7 +56,7 @@ export class Borders {
   }
 
   /**
-   * Raises the borders of devices that were removed, if `edgeOf` has one. `exists` is true for a path that was removed
+   * Raises the horizons of devices that were removed, if `edgeOf` has one. `exists` is true for a path that was removed
    * earlier, and has been created again.
    */
   remove<Removed extends Subject>(
@@ -64,21 +64,21 @@ export class Borders {
     edgeOf: (device: Removed) => Edge | undefined,
     exists: (path: string) => boolean,
   ): void {
-    const bordered = devices.filter((device) => edgeOf(device) !== undefined || this.#devices.has(device.path));
-    if (this.#removed.size + bordered.length <= MAX_REMOVED_DEVICES) {
-      for (const device of bordered) this.#update(device, "removedDevice", edgeOf(device));
+    const affected = devices.filter((device) => edgeOf(device) !== undefined || this.#devices.has(device.path));
+    if (this.#removed.size + affected.length <= MAX_REMOVED_DEVICES) {
+      for (const device of affected) this.#update(device, "removedDevice", edgeOf(device));
       return;
     }
     // Sorted, because the order in memory changes after a restart.
     for (const path of Array.from(this.#removed).sort()) {
-      const record = this.#devices.get(path) as BorderRecord;
+      const record = this.#devices.get(path) as HorizonRecord;
       if (exists(path)) this.#put({ ...record, subject: "device" });
       else this.#leaveToDatabase(record, undefined);
     }
-    for (const device of bordered) this.#leaveToDatabase(device, edgeOf(device));
+    for (const device of affected) this.#leaveToDatabase(device, edgeOf(device));
   }
 
-  #update({ id, path }: Subject, subject: BorderRecord["subject"], edge: Edge | undefined): void {
+  #update({ id, path }: Subject, subject: HorizonRecord["subject"], edge: Edge | undefined): void {
     const known = this.#devices.get(path);
     const before = known?.edges ?? NO_EDGES;
     let earlierVersion = known?.earlierVersion ?? 0;
@@ -111,12 +111,12 @@ export class Borders {
     return after;
   }
 
-  #put(record: BorderRecord): void {
+  #put(record: HorizonRecord): void {
     this.#list(record);
     this.#changed.set(sortKeyOf(record), record);
   }
 
-  #list(record: BorderRecord): void {
+  #list(record: HorizonRecord): void {
     const { subject, path, edges } = record;
     for (const { version } of edges) this.#newestVersion = Math.max(this.#newestVersion, version);
     (subject === "database" ? this.#databases : this.#devices).set(path, record);
@@ -125,7 +125,7 @@ export class Borders {
   }
 
   /** Returns and resets the changes since the last call. */
-  capture(): HistoryChanges["borders"] {
+  capture(): HistoryChanges["horizons"] {
     const changed = this.#changed;
     this.#changed = new Map();
     return Array.from(Float64Array.from(changed.keys()).sort(), (key) => [
@@ -135,8 +135,8 @@ export class Borders {
   }
 }
 
-function sortKeyOf(record: BorderRecord): number {
-  const [id, isDatabase] = borderKeyOf(record);
+function sortKeyOf(record: HorizonRecord): number {
+  const [id, isDatabase] = horizonKeyOf(record);
   return 2 * id + isDatabase;
 }
 

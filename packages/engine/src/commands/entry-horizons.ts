@@ -1,12 +1,12 @@
 import { MIN_TIME } from "@ringtide/tsfile";
-import type { Removal, SetBordersCommand, TrimmedDevices } from "../api.ts";
+import type { Removal, SetHorizonsCommand, TrimmedDevices } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import type { Match } from "../schema/matched-series.ts";
 import type { Edge } from "../store/change-records.ts";
 import { isInRuns } from "./id-runs.ts";
 
-/** Raises the borders of the devices from which one log entry removes their oldest rows. */
-export class EntryBorders {
+/** Raises the horizons of the devices from which one log entry removes their oldest rows. */
+export class EntryHorizons {
   readonly #state: ReplicaState;
   readonly #trimmed: readonly TrimmedDevices[];
   readonly #version: number;
@@ -31,16 +31,16 @@ export class EntryBorders {
     if (this.#trimmed.length === 0) return;
     for (const match of matched) {
       const edge = this.#edgeOf(match);
-      if (edge !== undefined) this.#state.borders.raise(match.device, edge);
+      if (edge !== undefined) this.#state.horizons.raise(match.device, edge);
     }
   }
 
   /** Like `raise`. Call it before the series are removed from the schema. */
   remove(matched: readonly Match[]): void {
-    const { borders, schema } = this.#state;
+    const { horizons, schema } = this.#state;
     const whole = matched.filter(hasAllSeries);
     if (whole.length < matched.length) this.raise(matched.filter((match) => !hasAllSeries(match)));
-    borders.remove(
+    horizons.remove(
       whole.map(({ device }) => device),
       ({ id }) => this.#edgeFor(id, undefined),
       (path) => schema.device(path) !== undefined,
@@ -60,7 +60,7 @@ export class EntryBorders {
   }
 
   #edgeFor(deviceId: number, measurements: Edge["measurements"]): Edge | undefined {
-    const time = this.#trimmedOf(deviceId)?.border ?? MIN_TIME;
+    const time = this.#trimmedOf(deviceId)?.horizon ?? MIN_TIME;
     if (time === MIN_TIME) return undefined;
     const last = this.#lastEdge;
     if (last?.time !== time || last.measurements?.join(".") !== measurements?.join("."))
@@ -73,10 +73,10 @@ function hasAllSeries({ device, ids }: Match): boolean {
   return ids.size === device.seriesCount;
 }
 
-export function setBorders({ schema, borders }: ReplicaState, command: SetBordersCommand): number {
-  for (const { deviceId, time } of command.borders) {
+export function setHorizons({ schema, horizons }: ReplicaState, command: SetHorizonsCommand): number {
+  for (const { deviceId, time } of command.horizons) {
     const device = schema.table.device(deviceId);
-    if (device !== undefined) borders.raise(device, { time, version: 0, expiredVersion: 0, measurements: undefined });
+    if (device !== undefined) horizons.raise(device, { time, version: 0, expiredVersion: 0, measurements: undefined });
   }
-  return command.borders.length;
+  return command.horizons.length;
 }
