@@ -100,7 +100,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   zeroCounts: (rows, _, run) => zeroCounts(rows, run),
   pick: pickRows,
   aggregate: aggregateRows,
-  last: lastRows,
+  last: (rows, step, run) => lastRows(rows, step, { ...run, cache: run.query.options.lastNames }),
   choose: chooseColumns,
   fill: (rows, step, run) => fillResult(rows, step, run, (query, plan) => runPlan(query, plan, run.observer)),
   withoutNull: (rows, step) => ({

@@ -60,7 +60,7 @@ export function readSets(
   const layout = SetLayout.of(items, named);
   const typesOf = ({ columns }: SetLayout) => [...columns.map(({ type }) => type), ...tags.map(() => DataType.TEXT)];
   const groups = replies.map((reply) => {
-    const own = SetLayout.of(items, reply.series);
+    const own = replies.length === 1 ? layout : SetLayout.of(items, reply.series);
     const places = [
       ...layout.columns.map((column) => own.placeOf(column)),
       ...tags.map((_, at) => own.columns.length + at),

@@ -1,15 +1,18 @@
-import { nodesOf, PathPattern, splitPath } from "@ringtide/common";
+import { type ByteCache, nodesOf, PathPattern, splitPath } from "@ringtide/common";
 import {
   areInOneEra,
+  bytesOf,
   type Column,
   type ColumnBatch,
   columnAt,
   columnFromValues,
   concatBatches,
   DataType,
+  digestOf,
   type LastNames,
   lastRowsOf,
   parseDate,
+  type TextVector,
   takeRows,
   valuesIn,
   withTimesOf,
@@ -28,8 +31,13 @@ const TYPE = 2;
 const TIME = 3;
 const NUMBER = 4;
 
+interface LastContext extends StepContext {
+  /** See `QueryOptions.lastNames`. */
+  readonly cache: ByteCache<unknown> | undefined;
+}
+
 /** Produces the rows of SELECT LAST: one per series, with the timestamp of its last point. */
-export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: StepContext): Promise<Rows> {
+export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: LastContext): Promise<Rows> {
   const { rules } = run.source;
   const columns = step.names.map((name): RowColumn => {
     return { name, type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: name };
@@ -46,7 +54,7 @@ export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>
 async function arranged(
   batches: AsyncIterable<ColumnBatch>,
   { until, ordersNames }: Extract<Step, { kind: "last" }>,
-  run: StepContext,
+  run: LastContext,
 ): Promise<AsyncIterable<ColumnBatch>> {
   const { items, rules } = run.source;
   const inTime = until === undefined ? batches : upTo(until, batches);
@@ -96,10 +104,8 @@ async function* upTo(last: bigint, batches: AsyncIterable<ColumnBatch>): AsyncGe
 /** Any order other than path order requires all series in memory, so larger results stay in path order. */
 const MAX_ORDERED = 100_000;
 
-async function* inOrderOf(
-  batches: AsyncIterable<ColumnBatch>,
-  { source, budget, inOrder }: StepContext,
-): AsyncGenerator<ColumnBatch> {
+async function* inOrderOf(batches: AsyncIterable<ColumnBatch>, run: LastContext): AsyncGenerator<ColumnBatch> {
+  const { budget } = run;
   const held: ColumnBatch[] = [];
   let rows = 0;
   for await (const batch of batches) {
@@ -114,8 +120,37 @@ async function* inOrderOf(
   }
   if (held.length === 0) return;
   const batch = concatBatches(held);
-  yield takeRows(batch, expectedOrder(columnAt(batch, 0), columnAt(batch, NUMBER), source, inOrder));
+  yield takeRows(batch, await cachedOrder(columnAt(batch, 0), columnAt(batch, NUMBER), run));
   budget.release(batchBytes(batch));
+}
+
+interface KeptOrder {
+  readonly inOrder: SeriesOrder;
+  /** Of the paths and numbers of the rows. */
+  readonly digests: string;
+  readonly rows: Uint32Array;
+}
+
+/** The hash function keeps a copy of its largest input. */
+const DIGESTED_BYTES = 256 * 1024;
+
+/** Like `expectedOrder`, which costs more than the rest of the query. Its result holds while the same series have rows. */
+async function cachedOrder(paths: Column, ids: Column, run: LastContext): Promise<Uint32Array> {
+  const { source, inOrder, cache, pacer } = run;
+  const { offsets, bytes } = paths.values as TextVector;
+  const parts = [bytesOf(offsets), bytes.subarray(offsets[0], offsets.at(-1)), bytesOf(ids.values as BigInt64Array)];
+  let digests = "";
+  for (const part of parts)
+    for (let at = 0; at < part.length; at += DIGESTED_BYTES) {
+      digests += ` ${await digestOf(part.subarray(at, at + DIGESTED_BYTES))}`;
+      if (pacer.isDue) await pacer.pace();
+    }
+  const key = `order ${JSON.stringify([source.patterns, source.items.map(({ patterns }) => patterns)])}`;
+  const kept = cache?.get(key) as KeptOrder | undefined;
+  if (kept?.digests === digests && kept.inOrder === inOrder) return kept.rows;
+  const rows = expectedOrder(paths, ids, source, inOrder);
+  cache?.put(key, { inOrder, digests, rows } satisfies KeptOrder, rows.byteLength + digests.length);
+  return rows;
 }
 
 /** Returns the row indexes in the order that the client expects: by item, then FROM path, then `inOrder`. */

@@ -1,3 +1,4 @@
+import type { ReadMessage } from "@ringtide/common";
 import type { LastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
 import type { DeviceKind } from "./device-kinds.ts";
@@ -193,7 +194,7 @@ class LastPoints implements LastVisitor {
 }
 
 /** Runs SELECT LAST over many series. It finds the points in file order, and sends them in path order. */
-export async function* fleetLast(context: ReplicaContext, found: FoundDevices): AsyncGenerator<Uint8Array> {
+export async function* fleetLast(context: ReplicaContext, found: FoundDevices): AsyncGenerator<ReadMessage> {
   const { budget, pacer } = context;
   const maxSeries = budget.maxBytes / MEMORY_PARTS / POINT_BYTES;
   const rows = new LastRows(context);

@@ -1,3 +1,4 @@
+import type { ReadMessage } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -178,12 +179,12 @@ export class LastRows {
     if (this.#waiting.length > 0) this.#addWaiting(`${device}.`);
   }
 
-  finish(): Iterable<Uint8Array> {
+  finish(): Iterable<ReadMessage> {
     this.#addWaiting(undefined);
     return this.take();
   }
 
-  take(): Iterable<Uint8Array> {
+  take(): Iterable<ReadMessage> {
     const points = this.#points;
     const { rows, ids, storedPaths } = points;
     if (rows === 0) return [];

@@ -71,40 +71,46 @@ type SeriesMessage = Extract<Message, { kind: "series" }>;
 const SERIES_MESSAGE_BYTES = 7;
 const SERIES_BYTES = 13;
 
-class UnencodedSeries implements UnencodedMessage {
-  readonly message: SeriesMessage;
+/** A message that a coordinator on the same node takes as it is. */
+class LocalMessage implements UnencodedMessage {
+  readonly message: Message;
   readonly length: number;
+  readonly encode: () => Uint8Array;
 
-  constructor(message: SeriesMessage) {
-    let length = SERIES_MESSAGE_BYTES;
-    for (const { path, patterns } of message.series) length += SERIES_BYTES + path.length + 4 * patterns.length;
+  constructor(message: Message, length: number, encode: () => Uint8Array) {
     this.message = message;
     this.length = length;
+    this.encode = encode;
   }
+}
 
-  encode(): Uint8Array {
-    const { series, last, total } = this.message;
-    const isNumbered = series[0]?.number !== undefined;
-    const hasTags = series[0]?.tags !== undefined;
-    const hasAliases = series.some(({ storedPath }) => storedPath !== undefined);
-    const added = (hasTags ? HAS_TAGS : 0) | (hasAliases ? HAS_ALIASES : 0) | (total === undefined ? 0 : HAS_TOTAL);
-    const out = new ByteWriter(series.length * 32 + 16);
-    out.u8(MESSAGE_VERSION).u8(SERIES);
-    out.u8((last ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0) | added);
-    let device = "";
-    writeList(out, series, (one) => {
-      // The device is written only with the first of its series.
-      out.text(one.device === device ? "" : one.device);
-      device = one.device;
-      out.text(one.measurement).u8(one.type);
-      writeList(out, one.patterns, (pattern) => out.u32(pattern));
-      if (isNumbered) out.u53(one.number ?? 0);
-      if (hasTags) out.text(one.tags ?? "");
-      if (hasAliases) writeOptional(out, one.storedPath, (path) => out.text(path));
-    });
-    if (total !== undefined) out.u53(total);
-    return out.view();
-  }
+function seriesMessage(message: SeriesMessage): LocalMessage {
+  let length = SERIES_MESSAGE_BYTES;
+  for (const { path, patterns } of message.series) length += SERIES_BYTES + path.length + 4 * patterns.length;
+  return new LocalMessage(message, length, () => writeSeries(message));
+}
+
+function writeSeries({ series, last, total }: SeriesMessage): Uint8Array {
+  const isNumbered = series[0]?.number !== undefined;
+  const hasTags = series[0]?.tags !== undefined;
+  const hasAliases = series.some(({ storedPath }) => storedPath !== undefined);
+  const added = (hasTags ? HAS_TAGS : 0) | (hasAliases ? HAS_ALIASES : 0) | (total === undefined ? 0 : HAS_TOTAL);
+  const out = new ByteWriter(series.length * 32 + 16);
+  out.u8(MESSAGE_VERSION).u8(SERIES);
+  out.u8((last ? IS_LAST : 0) | (isNumbered ? IS_NUMBERED : 0) | added);
+  let device = "";
+  writeList(out, series, (one) => {
+    // The device is written only with the first of its series.
+    out.text(one.device === device ? "" : one.device);
+    device = one.device;
+    out.text(one.measurement).u8(one.type);
+    writeList(out, one.patterns, (pattern) => out.u32(pattern));
+    if (isNumbered) out.u53(one.number ?? 0);
+    if (hasTags) out.text(one.tags ?? "");
+    if (hasAliases) writeOptional(out, one.storedPath, (path) => out.text(path));
+  });
+  if (total !== undefined) out.u53(total);
+  return out.view();
 }
 
 /** Returns at least one message. */
@@ -113,7 +119,7 @@ export function* encodeSeries(series: readonly ResolvedSeries[], total?: number)
   let count = 0;
   for (const part of parts) {
     count += part.length;
-    yield new UnencodedSeries({ kind: "series", series: part, last: count === series.length, total });
+    yield seriesMessage({ kind: "series", series: part, last: count === series.length, total });
   }
 }
 
@@ -143,19 +149,27 @@ function readPoints(input: ByteReader): Message {
   return { kind: "rows", device: 0, columns: undefined, named: { digest, names }, batch: readBatch(input) };
 }
 
-export function encodePointsByDevice({ devices, measurements, points }: LastByDevice): Uint8Array {
-  const batches = [devices, measurements, points];
-  const out = new ByteWriter(batches.reduce((bytes, batch) => bytes + batchBytes(batch), 0));
+export function encodePointsByDevice(source: LastByDevice): ReadMessage {
+  const length = batchBytes(source.devices) + batchBytes(source.measurements) + batchBytes(source.points);
+  return new LocalMessage(pointsByDevice(source), length, () => writePointsByDevice(source, length));
+}
+
+function pointsByDevice(source: LastByDevice): Message {
+  return { kind: "rows", device: 0, columns: undefined, batch: new LastBatch(source, "replica") };
+}
+
+function writePointsByDevice({ devices, measurements, points }: LastByDevice, length: number): Uint8Array {
+  const out = new ByteWriter(length);
   out.u8(MESSAGE_VERSION).u8(POINTS_BY_DEVICE);
   // The measurements and devices come last, because `readBatch` allocates for all bytes that remain.
-  for (const batch of batches.reverse()) writeBatch(out, batch);
+  for (const batch of [points, measurements, devices]) writeBatch(out, batch);
   return out.view();
 }
 
 function readPointsByDevice(input: ByteReader): Message {
   const source = { points: readBatch(input), measurements: readBatch(input), devices: readBatch(input) };
   if (source.points.columns[1]?.type !== DataType.INT64) input.fail("last points without times");
-  return { kind: "rows", device: 0, columns: undefined, batch: new LastBatch(source, "replica") };
+  return pointsByDevice(source);
 }
 
 export function encodeCounts({ inRange, decoded, rows, files }: BlockCounts): Uint8Array {
@@ -186,7 +200,7 @@ function readFindings(input: ByteReader): Message {
 }
 
 export function decodeMessage(sent: ReadMessage): Message {
-  if (sent instanceof UnencodedSets || sent instanceof UnencodedSeries) return sent.message;
+  if (sent instanceof UnencodedSets || sent instanceof LocalMessage) return sent.message;
   const input = new ByteReader(encodedMessage(sent), "query reply");
   const version = input.u8();
   if (version !== MESSAGE_VERSION) {
