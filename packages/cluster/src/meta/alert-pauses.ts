@@ -32,6 +32,28 @@ export function addPause(pauses: readonly AlertPause[], pause: AlertPause): read
   return utf8Bytes(JSON.stringify(ofInstances)).length > MAX_PAUSE_BYTES ? undefined : all;
 }
 
+/**
+ * Adds the pauses that a change has ended at the time `at` to those that ended earlier. The oldest are dropped if there
+ * is no space.
+ */
+export function addEndedPauses(
+  earlier: readonly AlertPause[],
+  removed: readonly AlertPause[],
+  at: string,
+): readonly AlertPause[] {
+  const ended = removed
+    .map((pause) => (BigInt(pause.until) > BigInt(at) ? { ...pause, until: at } : pause))
+    .filter(({ from, until }) => BigInt(from) < BigInt(until));
+  const kept: AlertPause[] = [];
+  let bytes = 0;
+  for (const pause of [...earlier, ...ended].reverse()) {
+    bytes += utf8Bytes(JSON.stringify(pause)).length;
+    if (bytes > MAX_PAUSE_BYTES) break;
+    kept.push(pause);
+  }
+  return kept.reverse();
+}
+
 export function isDuring({ from, until }: AlertPause, time: string): boolean {
   return BigInt(from) <= BigInt(time) && BigInt(time) < BigInt(until);
 }

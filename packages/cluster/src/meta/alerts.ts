@@ -1,7 +1,7 @@
 import { utf8Bytes } from "@ringtide/common";
 import * as v from "valibot";
 import { FLAG, fields, ifValid, listOf, ofKind, TEXTS, TICKS } from "../base/command-schema.ts";
-import { ALERT_PAUSE, type AlertPause, isDuring, isSamePause, pausesOf } from "./alert-pauses.ts";
+import { ALERT_PAUSE, type AlertPause, addEndedPauses, isDuring, isSamePause, pausesOf } from "./alert-pauses.ts";
 import { changedPending, MAX_RULE_INSTANCES, PENDING_CHANGES, type PendingInstance } from "./pending-alerts.ts";
 
 /** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
@@ -63,6 +63,8 @@ export interface StoredAlert {
   readonly droppedAt?: string;
   /** At most one for the rule, and one per instance. Absent if there is none. */
   readonly pauses?: readonly AlertPause[];
+  /** They still cover the points that arrive late. Oldest first. Requires cluster version 7. */
+  readonly endedPauses?: readonly AlertPause[];
 }
 
 /** Each list of a change names an instance at most once, including the rule's own two. */
@@ -95,7 +97,7 @@ type DeliveredMessage = v.InferOutput<typeof DELIVERED_MESSAGE>;
 export const ALERT_CHANGE = v.variant("kind", [
   EVALUATED,
   ofKind("delivered", { messages: listOf(DELIVERED_MESSAGE, MAX_CHANGED) }),
-  ofKind("expired", { pauses: listOf(ALERT_PAUSE, MAX_CHANGED) }),
+  ofKind("expired", { pauses: listOf(ALERT_PAUSE, MAX_CHANGED), at: ifValid(TICKS) }),
   /** Discards the undelivered episodes of a dropped rule. */
   ofKind("abandoned", {}),
 ]);
@@ -276,6 +278,16 @@ export function withPauses({ pauses: _, ...alert }: StoredAlert, pauses: readonl
     return isDue ? unmuted : episode;
   });
   return { ...alert, episodes, ...(pauses.length > 0 && { pauses }) };
+}
+
+/** Remembers the pauses that a command with the time `at` has removed from `before`, other than by extending them. */
+export function withEndedPauses(before: StoredAlert, after: StoredAlert, at: string): StoredAlert {
+  const removed = (before.pauses ?? []).filter(
+    ({ instance, from }) =>
+      !after.pauses?.some((other) => other.instance?.key === instance?.key && other.from === from),
+  );
+  if (removed.length === 0) return after;
+  return { ...after, endedPauses: addEndedPauses(after.endedPauses ?? [], removed, at) };
 }
 
 /** What was firing at the end of a pause must be sent, even if the next run resolves it before the pause is removed. */

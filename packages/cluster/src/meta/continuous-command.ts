@@ -102,7 +102,7 @@ export const CONTINUOUS_COMMAND = v.variant("kind", [
   REPLACE_ALERT,
   ofKind("pauseAlert", { name: TEXT, created: TICKS, pause: ALERT_PAUSE }),
   /** Ends the pause of one instance, or else all pauses. Affects that many pauses. */
-  ofKind("resumeAlert", { name: TEXT, created: TICKS, key: ifValid(v.string()) }),
+  ofKind("resumeAlert", { name: TEXT, created: TICKS, key: ifValid(v.string()), at: ifValid(TICKS) }),
   REASSIGN_QUERIES,
   REWRITE_QUERY,
 ]);

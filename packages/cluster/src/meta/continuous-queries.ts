@@ -13,6 +13,7 @@ import {
   type EpisodeEnd,
   exceedsLimits,
   type StoredAlert,
+  withEndedPauses,
   withPauses,
 } from "./alerts.ts";
 import type {
@@ -65,7 +66,7 @@ interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress" | "isO
 }
 
 type HasDatabase = (database: string) => boolean;
-type SupportsFeature = (feature: "alertHistory" | "alertManagement" | "reassignedQueries") => boolean;
+type SupportsFeature = (feature: "alertChanges" | "alertHistory" | "alertManagement" | "reassignedQueries") => boolean;
 
 interface StoredQueries {
   readonly alertHistory?: StoredHistory;
@@ -151,7 +152,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       case "pauseAlert":
         return this.#withRule(command.name, command.created, (rule) => this.#pauseRule(rule, command.pause));
       case "resumeAlert":
-        return this.#withRule(command.name, command.created, (rule) => this.#resumeRule(rule, command.key));
+        return this.#withRule(command.name, command.created, (rule) => this.#resumeRule(rule, command.key, command.at));
       case "changeAlert":
         return this.#changeRule(command.place, command.attempt, command.change);
       case "reassignQueries":
@@ -346,15 +347,15 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
 
   #pauseRule(rule: StoredRule, pause: AlertPause): ApplyOutcome {
     const pauses = addPause(rule.alert.pauses ?? [], pause);
-    if (pauses !== undefined) return this.#setAlert(rule, withPauses(rule.alert, pauses));
+    if (pauses !== undefined) return this.#setAlert(rule, withPauses(rule.alert, pauses), pause.from);
     const message = `the paused instances of alert ${rule.order.name} exceed ${MAX_PAUSE_BYTES / 1024} KiB: resume some, pause the whole alert, or exclude devices with WHERE`;
     return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
   }
 
-  #resumeRule(rule: StoredRule, key: string | undefined): ApplyOutcome {
+  #resumeRule(rule: StoredRule, key: string | undefined, at: string | undefined): ApplyOutcome {
     const { pauses = [] } = rule.alert;
     const remaining = key === undefined ? [] : pauses.filter(({ instance }) => instance?.key !== key);
-    this.#setAlert(rule, withPauses(rule.alert, remaining));
+    this.#setAlert(rule, withPauses(rule.alert, remaining), at);
     return { ok: true, affected: pauses.length - remaining.length };
   }
 
@@ -366,7 +367,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const ends = new Map(change.kind === "evaluated" ? change.resolved.map((end) => [end.key, end]) : []);
     const delivery = change.kind === "delivered" || change.kind === "abandoned" ? change.kind : "skipped";
     this.#record(rule, alert, delivery, (key) => ends.get(key));
-    return this.#setAlert(rule, alert);
+    return this.#setAlert(rule, alert, "at" in change ? change.at : undefined);
   }
 
   /** Adds the rule's episodes that are missing from its next state to the history. */
@@ -382,7 +383,10 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#history.add(rule, records, this.rules);
   }
 
-  #setAlert(rule: ContinuousQuery, alert: StoredAlert): ApplyOutcome {
+  /** `at` is the time of a command that may have ended pauses. */
+  #setAlert(rule: ContinuousQuery, changed: StoredAlert, at?: string): ApplyOutcome {
+    const keepsPauses = at !== undefined && rule.alert !== undefined && this.#supports("alertChanges");
+    const alert = keepsPauses ? withEndedPauses(rule.alert, changed, at) : changed;
     if (alert.droppedAt !== undefined && alert.episodes.length === 0) this.#delete(rule);
     else this.#set({ ...rule, alert });
     return { ok: true, affected: 1 };

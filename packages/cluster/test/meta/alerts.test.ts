@@ -10,9 +10,13 @@ import {
 import { ContinuousQueries } from "../../src/meta/continuous-queries.ts";
 
 /** Rule number `place` begins with the attempt `place + 1`. */
-function withRules(count: number, userOf = (place: number): string => `user${place}`) {
+function withRules(
+  count: number,
+  userOf = (place: number): string => `user${place}`,
+  supports = (_feature: string): boolean => true,
+) {
   const access = new Access();
-  const queries = new ContinuousQueries(access);
+  const queries = new ContinuousQueries(access, supports);
   const accepts = (command: ContinuousCommand): boolean => {
     const outcome = queries.execute(v.parse(CONTINUOUS_COMMAND, { ...command }));
     return outcome.ok && outcome.affected > 0;
@@ -55,6 +59,48 @@ function replacing(place: number, user: string, fields: Partial<ReplaceAlertComm
 function devices(length: number): readonly string[] {
   return Array.from({ length }, (_, i) => `d${i}`);
 }
+
+describe("the ended pauses of a rule", () => {
+  const pause = (from: number, until: number, key?: string): ContinuousCommand => ({
+    kind: "pauseAlert",
+    name: "r0",
+    created: "1",
+    pause: { ...(key && { instance: { key, text: key } }), from: String(from), until: String(until) },
+  });
+  const resume = (at: number): ContinuousCommand => ({ kind: "resumeAlert", name: "r0", created: "1", at: String(at) });
+
+  it("have the times for which they lasted, however they ended", () => {
+    const { queries, accepts, change } = withRules(1);
+    for (const command of [pause(10, 100), pause(20, 200), resume(30), pause(40, 50), pause(60, 70)]) accepts(command);
+    change({ kind: "evaluated", revision: 0, fired: [], resolved: [], at: "80" });
+    accepts(pause(1000, 2000));
+    // The clocks were set back.
+    change({ kind: "expired", pauses: [{ from: "1000", until: "2000" }], at: "90" });
+    expect(queries.rules[0]?.alert.endedPauses).toEqual([
+      { from: "10", until: "30" },
+      { from: "40", until: "50" },
+      { from: "60", until: "70" },
+    ]);
+  });
+
+  it("are limited to the newest", () => {
+    const { queries, accepts } = withRules(1);
+    for (let i = 0; i < 100; i++) {
+      accepts(pause(10 * i, 10_000, "d".repeat(500)));
+      accepts(resume(10 * i + 5));
+    }
+    const { endedPauses = [] } = queries.rules[0]?.alert ?? {};
+    expect(JSON.stringify(endedPauses).length).toBeLessThan(33 * 1024);
+    expect(endedPauses.at(-1)).toMatchObject({ from: "990", until: "995" });
+  });
+
+  it("are not kept before cluster version 7, whose nodes would not all have them", () => {
+    const { queries, accepts, change } = withRules(1, undefined, (feature) => feature !== "alertChanges");
+    accepts(pause(10, 20));
+    change({ kind: "evaluated", revision: 0, fired: [], resolved: [], at: "30" });
+    expect(Object.keys(queries.rules[0]?.alert ?? {}).filter((key) => /pauses/i.test(key))).toEqual([]);
+  });
+});
 
 describe("alert rules in the meta state", () => {
   it("refuse a delayed change, and any change by an earlier attempt", () => {

@@ -1,5 +1,5 @@
 import type { AlertPause } from "@ringtide/cluster";
-import { asRingtideError, ticksOf } from "@ringtide/common";
+import { asRingtideError, supports, ticksOf } from "@ringtide/common";
 import type { Assignment } from "../continuous/assignment.ts";
 import type { RunTimes } from "../continuous/schedule.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -41,7 +41,8 @@ export class PauseExpiry {
     const { place, attempt, order } = this.#assignment.query;
     this.#notBeforeMs = Number.POSITIVE_INFINITY;
     try {
-      const change = { kind: "expired", pauses } as const;
+      const at = supports(cluster.metaState, "alertChanges") ? { at: String(cluster.time.nowTicks()) } : {};
+      const change = { kind: "expired", pauses, ...at } as const;
       await cluster.coordinator.writeMeta(undefined, { kind: "changeAlert", place, attempt, change });
       if (wereClocksSetBack) logger.warn("alert pause ended early: the clocks were set back", { name: order.name });
     } catch (error) {
