@@ -88,14 +88,14 @@ async function compare(cluster: WatchedCluster): Promise<void> {
   }
 }
 
-/** A fleet is checked for late points about once a minute, so the medians of `compare` exclude that work. */
+/** A fleet is checked for future points about once a minute, so the medians of `compare` exclude that work. */
 async function measureCheck({ session, pids }: WatchedCluster): Promise<void> {
   await session.execute("CREATE ALERT a ON root.bench.** WHEN max_value(t) > 90 OVER 1h EVERY 1m NOTIFY nobody");
   for (const run of ["first", "second"]) {
     await sleep(60_000 - ((Date.now() + 50) % 60_000));
     const before = cpuMsOfAll(pids);
     await sleep(CHECK_MS);
-    console.log(`${run} run with a check for late points: ${(cpuMsOfAll(pids) - before).toFixed(0)} ms`);
+    console.log(`${run} run with a check for future points: ${(cpuMsOfAll(pids) - before).toFixed(0)} ms`);
   }
   const [status] = await (await session.execute("SHOW ALERTS")).toArray();
   if (status?.values.join().includes("incomplete")) throw new Error(`the check fails: ${status.values.join(", ")}`);

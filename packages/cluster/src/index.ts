@@ -30,9 +30,7 @@ export {
   type ContinuousProgress,
   MAX_BLIND_EXAMPLES,
   MAX_CONTINUOUS_ERROR_LENGTH,
-  MAX_SAVED_WATERMARKS,
   type ProgressNote,
-  type SavedWatermark,
 } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { canImproveSpread, placeOf } from "./base/spread.ts";

@@ -40,7 +40,7 @@ const FEATURES = {
   changesSince: 7,
   /** Continuous queries save a position, and recompute the windows that late rows and deletions reach. */
   repairedQueries: 7,
-  /** Alert rules save a position, and take late points from the changes since it. */
+  /** Alert rules take late points from the changes, keep their ended pauses, and follow default retention policies. */
   alertChanges: 7,
   /** The meta group keeps subscriptions. */
   subscriptions: 7,

@@ -65,6 +65,13 @@ beforeAll(async () => {
     "INSERT INTO root.mixed.m.host:b(time, t, u) VALUES (5000, 'n/a', 2), (15000, 'n/a', null)",
     "INSERT INTO root.meters.m.host:dropout(time, kwh) VALUES (12000, 8120), (14000, 0), (16000, 8121)",
     "INSERT INTO root.meters.m.host:leak(time, kwh) VALUES (5000, 8120), (15000, 8160)",
+    "INSERT INTO root.nan.m.host:hot(time, t, state) VALUES (9000, 95, 'on'), (12000, 95, 'on'), (14000, NaN, 'on'), (16000, 96, 'on'), (19000, NaN, 'on')",
+    "INSERT INTO root.nan.m.host:cool(time, t, state) VALUES (9000, 20.5, 'on'), (12000, NaN, 'on'), (15000, 20, 'on')",
+    "INSERT INTO root.nan.m.host:broken(time, t, state) VALUES (5000, NaN, 'on'), (15000, NaN, 'on')",
+    "CREATE TIMESERIES root.nan.m.host:whole.t INT32",
+    "INSERT INTO root.nan.m.host:whole(time, t, state) VALUES (9000, 20, 'on'), (15000, 20, 'on')",
+    "INSERT INTO root.nan_text.m.host:a(time, t) VALUES (15000, NaN)",
+    "INSERT INTO root.nan_text.m.host:b(time, t) VALUES (5000, 'n/a')",
     "INSERT INTO root.odd.m.host:a(time, t) VALUES (15000, 99)",
     "INSERT INTO root.odd.m.host:b(time, t) VALUES (15000, 'n/a')",
     "INSERT INTO root.odd.m.host:c(time, t) VALUES (15000, 'n/a')",
@@ -145,6 +152,44 @@ describe.each([
   ])("WHEN %s fires for '%s' and resolves for '%s'", async (condition, fired, resolved) => {
     expect(hostsOf((await run(`${on} ${condition}`)).fired)).toBe(fired);
     expect(hostsOf((await run(`${on} ${condition}`, { firing })).resolved)).toBe(resolved);
+  });
+
+  it.each([
+    ["avg(t) > 90", "hot", "cool whole"],
+    ["sum(t) > 190", "hot", "cool whole"],
+    ["last(t) > 90", "hot", "cool whole"],
+    ["first(t) < 30", "cool whole", "hot"],
+    ["max(t) > 90", "hot", "cool whole"],
+    ["min(t) != 20", "hot", "cool whole"],
+    ["NOT avg(t * 2) <= 180", "hot", "cool whole"],
+    ["stddev_pop(t) > 0.1", "hot", "cool whole"],
+    ["integral(t) > 300", "hot", "cool whole"],
+    ["max(moving_average(t, 2)) > 90", "hot", ""],
+    ["avg(t) > 90 UNTIL avg(t) < 85", "hot", "cool whole"],
+    ["avg(t) > 90 AND last(state) = 'on'", "hot", "cool whole"],
+    ["avg(CASE WHEN state = 'on' THEN t END) > 90", "hot", "cool whole"],
+    ["avg(t) > avg(avg(t)) OVER ()", "hot", "cool whole"],
+    ["max(t) < avg(root.nan.m.host:hot.t)", "cool whole", "hot"],
+    ["last(locf(t)) > 90", "hot", "cool whole"],
+    ["avg(locf(t)) > 90", "hot", "cool whole"],
+    ["time_weighted_avg(t) > 90", "hot", "cool whole"],
+    ["increase(t) = 1", "hot", "broken cool whole"],
+    ["rate(t) = 0.1", "hot", "broken cool whole"],
+    ["count(t) >= 2", "hot", "broken cool whole"],
+    ["count_if(t != 20) > 0", "hot", "broken cool whole"],
+    ["SILENT(t)", "broken", "cool hot whole"],
+    ["SILENT(state) OR SILENT(*)", "", "broken cool hot whole"],
+    ["last(t) = NaN", "broken hot", "cool whole"],
+    ["count_if(t = NaN) > 1 OR avg(t) < 30", "cool hot whole", ""],
+  ])("takes NaN for no reading: WHEN %s fires for '%s' and resolves for '%s'", async (condition, fired, resolved) => {
+    const rule = `root.nan.m.* ${by} WHEN ${condition}`;
+    const all = new Set(["hot", "cool", "broken", "whole"].map((host) => prefix.replace(".p.", ".nan.") + host));
+    expect(hostsOf((await run(rule)).fired)).toBe(fired);
+    expect(hostsOf((await run(rule, { firing: all })).resolved)).toBe(resolved);
+  });
+
+  it("keeps watching a text for silence while another device sends NaN", async () => {
+    expect(hostsOf((await run(`root.nan_text.** ${by} WHEN SILENT(t)`)).fired)).toBe("a b");
   });
 
   it("fires for a meter's consumption, but not for its wrong readings", async () => {

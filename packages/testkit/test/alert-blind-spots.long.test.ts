@@ -47,6 +47,7 @@ async function watching(clauses = LOW, { nodes = 1, firstAgeS = 0, timing = "OVE
     wait,
     show,
     notes: notes.join("\n"),
+    lagS: async () => (EPOCH_MS + cluster.world.nowMs - Date.parse(String((await show())["last run"]))) / 1000,
     spots: async () => (await show())["blind spots"],
     received: () => messages.map(({ status }) => status),
     alertProblems: async () => (await at.problems()).filter(({ problem }) => problem.startsWith("alert-")),
@@ -99,20 +100,20 @@ describe("a clock that is ahead", () => {
 
 describe("a clock that steps back", () => {
   it.each([
-    ["by an hour", 3600],
-    ["to 1970", EPOCH_MS / 1000 - 1000],
-  ])("%s is reported, although the newest point no longer changes", async (_, ageS) => {
+    ["by an hour", 3600, "60 min"],
+    ["to 1970", EPOCH_MS / 1000 - 1000, "[\\d,]+ days"],
+  ])("%s is reported, although the newest point no longer changes", async (_, ageS, offset) => {
     const at = await watching();
     for (let i = 0; i < 15; i++) {
       await at.send("tank", [i < 3 ? 0 : ageS, 1]);
       if (i < 3) await at.send("stopped", [0, 50]);
       await at.wait(2);
     }
-    expect(await at.spots()).toMatch(/1 device .*tank \(writes before its newest point, .* not fully evaluated.*clock/);
+    expect(await at.spots()).toMatch(new RegExp(`1 device .*tank \\(${offset} behind, .* not fully evaluated.*clock`));
     expect(await at.blindNotes()).toHaveLength(1);
   });
 
-  it("is not suspected after one import of old points", async () => {
+  it("is not counted as blind after one import of old points", async () => {
     const at = await watching();
     for (let i = 0; i < 3; i++) {
       await at.send("tank", [0, 50]);
@@ -121,7 +122,7 @@ describe("a clock that steps back", () => {
     await at.wait(20);
     await at.send("tank", [EPOCH_MS / 1000 - 1000, 50]);
     await at.wait(120);
-    expect(await at.spots()).toBeNull();
+    expect(await at.blindNotes()).toEqual([]);
   });
 
   it("stays reported until an hour after it is corrected", async () => {
@@ -241,6 +242,34 @@ describe("late points", () => {
     });
   });
 
+  describe.each([
+    ["has expired", "PAUSE ALERT low FOR 30s", undefined],
+    ["was resumed", "PAUSE ALERT low FOR 1h", "RESUME ALERT low"],
+    ["of the instance has expired", "PAUSE ALERT low INSTANCE 'root.p.site:a.tank' FOR 30s", undefined],
+    ["is followed by another", "PAUSE ALERT low FOR 30s", "PAUSE ALERT low INSTANCE 'root.p.site:a.tank' FOR 1s"],
+  ])("that arrive after a pause %s", (_, pause, next) => {
+    it.each([
+      ["in the pause", 45, []],
+      ["at the end of the pause", 36, []],
+      ["before the pause", 75, ["firing", "resolved"]],
+      ["after the pause", 20, ["firing", "resolved"]],
+    ] as const)("are sent only if they are not from it: an event %s", async (_, age, sent) => {
+      const at = await watching("WHEN min_value(level) < 5");
+      await at.wait(30);
+      await at.sql(pause);
+      await at.wait(30);
+      if (next !== undefined) await at.sql(next);
+      await at.wait(5);
+      at.cluster.node(0).kill();
+      const killedMs = at.cluster.world.nowMs;
+      await at.cluster.form();
+      await at.cluster.run(killedMs + 30_000 - at.cluster.world.nowMs);
+      await at.send("tank", [age, 1], [10, 50], [0, 50]);
+      await at.wait(10);
+      expect(at.received()).toEqual(sent);
+    });
+  });
+
   it("from before a pause are sent although the first commit fails", async () => {
     const at = await watching();
     await at.wait(30);
@@ -294,11 +323,10 @@ describe("late points", () => {
   it("are noticed if they arrive just after the rule has caught up", async () => {
     const at = await watching(LOW, { timing: "OVER 4s EVERY 2s" });
     await at.wait(10);
-    const before = (await at.show())["checked since"];
     at.cluster.node(0).kill();
     await at.wait(20);
     await at.cluster.form();
-    for (let i = 0; i < 100 && [before, null].includes((await at.show())["checked since"]); i++) await at.wait(0.1);
+    for (let i = 0; i < 100 && !((await at.lagS()) < 2); i++) await at.wait(0.1);
     await at.wait(0.3);
     await at.send("tank", [8, 1], [5, 50], [0, 50]);
     await at.wait(6);
@@ -322,29 +350,94 @@ describe("late points", () => {
 
   it("fire if they arrive while the rule is catching up", async () => {
     const at = await watching(LOW, { nodes: 3 });
+    // With these points, no run can be skipped.
+    await at.send("busy", ...Array.from({ length: 600 }, (_, i) => [-2 * i, 50] as const));
     for (const node of at.cluster.nodes) node.kill();
     await at.wait(1200);
     await at.cluster.form();
-    const lagS = async () =>
-      (EPOCH_MS + at.cluster.world.nowMs - Date.parse(String((await at.show())["last run"]))) / 1000;
-    for (let i = 0; i < 1000 && !((await lagS()) < 1150); i++) await at.wait(0.02);
+    for (let i = 0; i < 1000 && !((await at.lagS()) < 1150); i++) await at.wait(0.02);
     await at.send("tank", [1180, 1], [1170, 50], [0, 50]);
-    expect(await lagS()).toBeGreaterThan(60);
+    expect(await at.lagS()).toBeGreaterThan(60);
     await at.wait(30);
     await at.send("tank", [0, 50]);
     await at.wait(4);
     expect(at.received()).toEqual(["firing", "resolved"]);
   });
 
-  it("are reported if a backlog follows the live points", async () => {
+  it("fire if a backlog follows the live points", async () => {
     const at = await watching();
     await at.wait(30);
     await at.send("tank", [0, 50]);
     await at.wait(10);
     expect(await at.spots()).toBeNull();
-    await at.send("tank", [30, 1]);
+    await at.send("tank", [30, 1], [0, 50]);
     await at.wait(14);
     expect(await at.spots()).toContain("tank (late batch");
+    expect(at.received()).toEqual(["firing", "resolved"]);
+  });
+
+  it.each([LOW, "WHEN min_value(level) < 5"])("fire if they arrive out of order: %s", async (when) => {
+    const at = await watching(when);
+    for (let i = 0; i < 20; i++) {
+      await at.send("tank", [0, 50]);
+      if (i === 15) await at.send("tank", [26, 1]);
+      await at.wait(4);
+    }
+    expect(at.received()).toEqual(["firing", "resolved"]);
+  });
+
+  it("do not resolve an instance if they are older than its event", async () => {
+    const at = await watching();
+    await at.wait(30);
+    await at.send("tank", [0, 1]);
+    await at.wait(20);
+    await at.send("tank", [40, 50]);
+    await at.wait(10);
+    expect(at.received()).toEqual(["firing"]);
+  });
+
+  it("fire if they are the first of a device", async () => {
+    const at = await watching(`WHERE TAGS(site) = 'a' ${LOW}`);
+    await at.wait(60);
+    await at.send("new", [40, 1], [30, 50]);
+    await at.wait(10);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+  });
+
+  it("of other measurements and excluded devices are not reported", async () => {
+    const at = await watching(`WHERE TAGS(site) = 'a' ${LOW}`);
+    await at.wait(60);
+    await at.sql(
+      "INSERT INTO root.p.site:a.tank(time, hourly) VALUES (now() - 30s, 1)",
+      "INSERT INTO root.p.site:b.tank(time, level) VALUES (now() - 30s, 1)",
+    );
+    await at.wait(10);
+    expect(await at.spots()).toBeNull();
+  });
+
+  it("of a fleet are all evaluated if few of them can fire", async () => {
+    const at = await watching(LOW, { timing: "OVER 40s EVERY 20s" });
+    await at.wait(120 - ((at.cluster.world.nowMs / 1000) % 20) + 1);
+    for (let i = 0; i < 250; i++) await at.send(`d${i}`, [60, i === 249 ? 1 : 50]);
+    await at.wait(25);
+    expect(await at.show()).toMatchObject({ firing: 1, blind: 250 });
+    expect(await at.blindNotes()).toEqual([]);
+  });
+
+  it("fire once after a restart, although the changes then include earlier rows", async () => {
+    const at = await watching();
+    for (const value of [1, 50, 50, 50, 50]) {
+      await at.send("tank", [0, value]);
+      await at.send("other", [0, 50]);
+      await at.wait(10);
+    }
+    await at.send("other", [25, 1]);
+    await at.sql("FLUSH");
+    at.cluster.node(0).kill();
+    await at.cluster.form();
+    await at.wait(20);
+    expect(at.received()).toEqual(["firing", "resolved", "firing", "resolved"]);
+    expect(String(await at.spots())).not.toContain("tank");
   });
 
   it("fire nothing if they are imported history", async () => {
@@ -353,7 +446,7 @@ describe("late points", () => {
     await at.send("imported", [800_000, 1]);
     await at.wait(4);
     expect(at.received()).toEqual([]);
-    expect(await at.spots()).toMatch(/1 device .*tank .*not fully evaluated/);
+    expect(await at.spots()).toMatch(/tank \([^)]*not fully evaluated/);
   });
 
   it("do not count as missed while an import of old history advances", async () => {
@@ -369,7 +462,7 @@ describe("late points", () => {
     expect(await at.spots()).toMatch(/imported \(8 days behind, .* not fully evaluated/);
   });
 
-  it("stay reported after a failover, which restarts the checks", async () => {
+  it("stay reported after a failover, which does not interrupt the checks", async () => {
     const at = await watching(LOW, { nodes: 3 });
     for (let i = 0; i < 7; i++) await at.send(`"new.${i}"`, [600, 1]);
     await at.wait(14);
@@ -378,7 +471,7 @@ describe("late points", () => {
     await at.wait(60);
     const after = await at.show();
     expect(after).toMatchObject({ blind: 7, "blind spots": expect.stringContaining('"new.0" (10 min behind') });
-    expect(Date.parse(String(after["checked since"]))).toBeGreaterThan(Date.parse(String(before["checked since"])));
+    expect(after["checked since"]).toBe(before["checked since"]);
   });
 
   it("are no longer reported after an hour on time", async () => {

@@ -68,6 +68,16 @@ async function userOf(database: string, name: string, path: string): Promise<Inf
   return new InfluxClient(source, database, basic(name, PASSWORD));
 }
 
+/** Runs statements as a user who may create alerts, and may read only these paths. */
+async function asOwner(name: string, paths: readonly string[]): Promise<Session> {
+  await session.execute(`CREATE USER ${name} '${PASSWORD}'`);
+  for (const path of paths)
+    await session.execute(`GRANT USER ${name} PRIVILEGES READ_TIMESERIES, CREATE_CONTINUOUS_QUERY ON ${path}`);
+  const own = await connect({ addresses: [address], user: name, password: PASSWORD });
+  onTestFinished(() => own.close());
+  return own;
+}
+
 async function doctor(): Promise<string> {
   const { problems, remarks = [] } = await operate<DoctorReport>(addressOf(address), { do: "doctor" });
   return [...problems, ...remarks]
@@ -103,7 +113,6 @@ it("statements name the policies that they omit, and do not reach them", async (
     "SELECT v FROM root.s.**",
     "SHOW TIMESERIES root.s",
     "SELECT v INTO root.copy.d(v) FROM root.s.m.host:a",
-    alertOn("late", "root.s.**"),
     "GRANT DELETE_TIMESERIES ON root.s TO USER narrow",
     "EXPLAIN DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
     "DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
@@ -129,7 +138,8 @@ it("a change of the default names what it affects, and doctor does until that is
       destination: `file://${directory}/${path}`,
     });
   await client.write("m v=1 1");
-  await session.execute(alertOn("hot", "root.c.**"));
+  const owner = await asOwner("bert", ["root.c"]);
+  await owner.execute(alertOn("hot", "root.c.**"));
   await session.execute("CREATE CQ means BEGIN SELECT avg(v) INTO root.means.m(v) FROM root.c.m GROUP BY (1h) END");
   await client.series("CREATE CONTINUOUS QUERY sums ON c BEGIN SELECT sum(v) INTO n FROM m GROUP BY time(1h) END");
   await userOf("c", "anna", "root.c");
@@ -144,8 +154,7 @@ it("a change of the default names what it affects, and doctor does until that is
   expect((await cellsOf("SHOW ALERTS")).join()).toContain("root.c/month (the default)");
   expect(await notesOf("SHOW CONTINUOUS QUERIES")).toContain("means misses new points");
 
-  await session.execute("DROP ALERT hot");
-  await session.execute(alertOn("hot", "root.c/month.**"));
+  await session.execute("GRANT READ_TIMESERIES ON root.c/month TO USER bert");
   await session.execute("GRANT READ_TIMESERIES, INSERT_TIMESERIES ON root.c/month TO USER anna");
   await archive("root.c/month");
   expect(await doctor()).not.toMatch(/hot|anna|archive/);
@@ -153,11 +162,51 @@ it("a change of the default names what it affects, and doctor does until that is
   for (const path of ["root.c", "root.c/month"]) await operate(addressOf(address), { do: "deleteExport", path });
 });
 
+it("an alert follows the default, as far as its owner and its readers may", async () => {
+  const client = new InfluxClient(source, "w");
+  const rule = (name: string, when: string): string => `CREATE ALERT ${name} ON root.w.** WHEN ${when} OVER 2s`;
+  const HOT = "last_value(locf(v)) > 90";
+  const firing = async (as = session, sql = "SHOW FIRING ALERTS"): Promise<string[]> =>
+    (await (await as.execute(sql)).toArray())
+      .map(({ values }) => `${values[0]} ${values[1]}`)
+      .filter((row) => row.startsWith("w_"));
+  await client.write(["oven v=95", "stayed v=20"]);
+  const limited = await asOwner("w_limited", ["root.w"]);
+  await session.execute("GRANT USER w_limited PRIVILEGES MONITOR ON root");
+  await limited.execute(rule("w_limited", HOT));
+  await session.execute(rule("w_hot", HOT));
+  await session.execute(rule("w_quiet", "SILENT(v)"));
+  const response = await newDefault(client, "month");
+  expect(response).toContain("alert w_limited");
+  expect(response).not.toMatch(/w_hot|w_quiet/);
+  expect(await notesOf(rule("later", HOT))).toMatch(/^(?!.*does not include).*also watches.*root.w\/month.\*\*/s);
+
+  const afterWrite = async (): Promise<string[]> => {
+    await client.write("oven v=96");
+    return await firing();
+  };
+  const expected = (policy: string) => [
+    `w_hot root.w/${policy}.oven`,
+    "w_limited root.w.oven",
+    "w_quiet root.w.stayed",
+  ];
+  await expect.poll(afterWrite, { interval: 200 }).toEqual(expected("month"));
+  expect(await firing(limited)).toEqual(["w_limited root.w.oven"]);
+
+  await newDefault(client, "week");
+  await expect.poll(afterWrite, { interval: 200 }).toEqual(expected("week"));
+  await session.execute("GRANT READ_TIMESERIES ON root.w/week TO USER w_limited");
+  await expect.poll(afterWrite, { interval: 200 }).toContain("w_limited root.w/week.oven");
+  expect((await firing(limited, "SHOW ALERT HISTORY")).join()).not.toContain("month");
+  for (const name of ["w_hot", "w_quiet", "w_limited", "later"]) await session.execute(`DROP ALERT ${name}`);
+});
+
 it("doctor fails for rules on a former default only if their input has moved", async () => {
   const client = new InfluxClient(source, "f");
   await client.write(["m v=1 1", "rare v=1 1"]);
-  await session.execute(alertOn("watching", "root.f.**"));
-  await session.execute(alertOn("unmoved", "root.f.rare"));
+  const owner = await asOwner("fred", ["root.f"]);
+  await owner.execute(alertOn("watching", "root.f.**"));
+  await owner.execute(alertOn("unmoved", "root.f.rare"));
   await session.execute("CREATE CQ rollup BEGIN SELECT avg(v) INTO root.rollup.m(v) FROM root.f.m GROUP BY (1h) END");
   await newDefault(client, "month");
   const problems = async (): Promise<string> => {

@@ -28,7 +28,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/access/certificate-expiry.test.ts", packages: ["rpc", "certs", "server"] },
   { files: "test/e2e/operations/open-file-limit.test.ts", packages: ["rpc", "http", "cluster", "server"] },
   { files: "packages/testkit/test/alert-blind-spots.long.test.ts", packages: ["session"] },
-  { files: "packages/testkit/test/alert-delivery.long.test.ts", packages: ["session"] },
+  { files: "packages/testkit/test/alert-{delivery,events}.long.test.ts", packages: ["session"] },
   { files: "test/e2e/alerts/add-receiver.test.ts", packages: ["cli", "common", "server", "session"] },
   { files: "test/e2e/alerts/receivers-file.test.ts", packages: ["server", "session"] },
   { files: "test/e2e/backup/{backup,carried-properties}.test.ts", packages: ["backup", "object-store", "bulk"] },

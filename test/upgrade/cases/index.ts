@@ -1,6 +1,7 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { CONSOLE_LOGINS } from "./console-logins.ts";
 import { CORRECTED_MEANINGS } from "./corrected-meanings.ts";
+import { LATE_ALERTS } from "./late-alerts.ts";
 import { NUMBERED_PATHS } from "./numbered-paths.ts";
 import { OTHER_MACHINES } from "./other-machines.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
@@ -11,6 +12,7 @@ import { TOKENS } from "./tokens.ts";
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   CONSOLE_LOGINS,
   CORRECTED_MEANINGS,
+  LATE_ALERTS,
   NUMBERED_PATHS,
   OTHER_MACHINES,
   REASSIGNED_QUERIES,

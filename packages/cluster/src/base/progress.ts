@@ -1,21 +1,15 @@
 import * as v from "valibot";
 import { COUNT, FLAG, fields, ifValid, listOf, TICKS, textUpTo } from "./command-schema.ts";
+import { POSITION } from "./position.ts";
 
 /** These limits bound the state that each node holds in memory. */
 export const MAX_CONTINUOUS_ERROR_LENGTH = 500;
 export const MAX_BLIND_EXAMPLES = 5;
-export const MAX_SAVED_WATERMARKS = 20;
+const MAX_SAVED_WATERMARKS = 20;
 
 const SHORT_TEXT = textUpTo(MAX_CONTINUOUS_ERROR_LENGTH);
 
-const SAVED_WATERMARK = fields({
-  device: SHORT_TEXT,
-  /** The position of the measurement among those of WHEN. */
-  measurement: COUNT,
-  /** The newest timestamp of the series. */
-  time: TICKS,
-});
-export type SavedWatermark = v.InferOutput<typeof SAVED_WATERMARK>;
+const SAVED_WATERMARK = fields({ device: SHORT_TEXT, measurement: COUNT, time: TICKS });
 
 const BLIND_DEVICE = fields({
   device: SHORT_TEXT,
@@ -35,7 +29,7 @@ export type BlindDevice = v.InferOutput<typeof BLIND_DEVICE>;
 
 /** The devices whose points miss the windows of an alert rule. */
 const BLIND_SPOTS = fields({
-  /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
+  /** Late points that arrived before this time may not have been noticed. */
   since: ifValid(TICKS),
   devices: COUNT,
   /** How many of them are ahead, or in the last hour were sparse again or had unevaluated points under a day old. */
@@ -43,17 +37,19 @@ const BLIND_SPOTS = fields({
   examples: listOf(BLIND_DEVICE, MAX_BLIND_EXAMPLES),
   /** Why the last check was incomplete. */
   error: ifValid(SHORT_TEXT),
-  /** The latest run that was due at the last successful check. */
+  /** The late points up to this position have been handled. Requires cluster version 7. */
+  position: ifValid(POSITION),
+  /** The latest run that was due when the position was taken. */
   checkedRun: ifValid(TICKS),
-  /** Some of the series that were overdue then, so that the rule's next runner notices their late points. */
+  /** Only release 0.6.0 writes and reads these. Its log must replay to the same state. */
   watermarks: ifValid(listOf(SAVED_WATERMARK, MAX_SAVED_WATERMARKS)),
 });
 export type BlindSpots = v.InferOutput<typeof BLIND_SPOTS>;
 
-/** `checkedRun` and `watermarks` are kept only together. */
+/** `checkedRun` is kept only together with what was found then. */
 function withoutPartialCheck(spots: BlindSpots): BlindSpots {
-  const { checkedRun, watermarks, ...others } = spots;
-  return checkedRun === undefined || watermarks === undefined ? others : spots;
+  const { checkedRun, position, watermarks, ...others } = spots;
+  return checkedRun === undefined || (position ?? watermarks) === undefined ? others : spots;
 }
 
 /** The progress of a continuous query. All runs up to `last` have written their points. Times are in ticks. */

@@ -69,12 +69,17 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
     return this.#has(session, on("READ_TIMESERIES", this.#kind.pathsOf(order) ?? ["root"]));
   }
 
-  /** Returns `mayRead` for an episode or pause by its start. An inherited one may be about the paths of a former ON. */
-  instanceFilter(session: Session, query: Owned): (start: string) => boolean {
+  /**
+   * Returns `mayRead` for an episode or pause by its start and device. An inherited one may be about the paths of a
+   * former ON, and a device may be in a retention policy that the rule no longer follows.
+   */
+  instanceFilter(session: Session, query: Owned): (start: string, device: string | undefined) => boolean {
     if (!this.mayRead(session, query)) return () => false;
     const { formerPaths = [] } = query.order;
     const mayReadFormer = this.#has(session, on("READ_TIMESERIES", formerPaths));
-    return (start) => mayReadFormer || !isInherited(query.order, start);
+    const isReadable = (device: string | undefined): boolean =>
+      device?.startsWith("root.") !== true || this.#has(session, on("READ_TIMESERIES", [device]));
+    return (start, device) => (mayReadFormer || !isInherited(query.order, start)) && isReadable(device);
   }
 
   /** Returns a note with the number of queries that the user may not see, if there are any. */

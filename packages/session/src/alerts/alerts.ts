@@ -21,7 +21,7 @@ import {
 import { type Note, plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import { on, type StatementOf } from "../access/needs.ts";
+import { on, type StatementOf, textsOf } from "../access/needs.ts";
 import { isOwner, type QueryUsage, StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
@@ -35,6 +35,7 @@ import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
 import { showHistory } from "./history.ts";
+import { deviceOfInstance } from "./instances.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
 import { formerPathsOf, replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
@@ -59,16 +60,16 @@ export class Alerts {
   readonly #options: SessionServiceOptions;
   readonly #parts: AlertParts;
 
-  constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules" | "watermarks">) {
+  constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules">) {
     this.#options = options;
-    this.#parts = { ...parts, rules: new StoredRules(options.precision), watermarks: { series: 0 } };
+    this.#parts = { ...parts, rules: new StoredRules(options.cluster, parts.guard, options.precision) };
     this.access = new StoredQueryAccess(options.cluster, parts.guard, {
       noun: "alert",
       plural: "alerts",
       notFound: "ALERT_NOT_FOUND",
       list: () => options.cluster.metaState.alertRules,
       pathsOf: (order) => {
-        const { rule } = this.#parts.rules.of(order);
+        const rule = this.#parts.rules.watching(order);
         return rule instanceof RingtideError ? undefined : rule.readPaths;
       },
     });
@@ -99,7 +100,9 @@ export class Alerts {
     const resolvesQuotedNames =
       statement.ambiguity?.hasBackquotedTexts !== true && needsQuotedNames(sql, { precision, zone });
     await requireAgreedMs(this.#options);
-    const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
+    const watching = this.#parts.rules.withDefaultPolicies(rule, principal.name);
+    const notes = await checkNewRule(this.#options, this.#parts, watching, session, request);
+    const followed = textsOf(watching.statement.paths.slice(statement.paths.length));
     const statuses = await cluster.clusterStatus();
     const warnings =
       receiver === undefined ? [plainNote(NO_RECEIVER)] : this.#checkReceiver(session, receiver, statuses);
@@ -134,7 +137,13 @@ export class Alerts {
     const first = time(this.#parts.rules.of(order).schedule.first);
     return {
       affected,
-      notes: [...notes, ...(replacement?.notes ?? []), ...warnings, plainNote(`its first run is at ${first}`)],
+      notes: [
+        ...notesOnFollowed(followed),
+        ...notes,
+        ...(replacement?.notes ?? []),
+        ...warnings,
+        plainNote(`its first run is at ${first}`),
+      ],
     };
   }
 
@@ -263,7 +272,8 @@ export class Alerts {
     if (rule.alert.pauses === undefined) return rule;
     const mayRead = this.access.instanceFilter(session, rule);
     const pauses = rule.alert.pauses.map((pause, index) =>
-      pause.instance === undefined || mayRead(pause.from)
+      pause.instance === undefined ||
+      mayRead(pause.from, pause.instance.text === pause.instance.key ? pause.instance.key : undefined)
         ? pause
         : { ...pause, instance: { key: "", text: `(hidden ${index + 1})` } },
     );
@@ -283,7 +293,7 @@ export class Alerts {
       const mayRead = this.access.instanceFilter(session, rule);
       for (const episode of episodes) {
         const pauses = pausesOfEpisode(rule.alert, episode);
-        if (mayRead(episode.startsAt)) firing.push({ name, episode, pauses });
+        if (mayRead(episode.startsAt, deviceOfInstance(episode))) firing.push({ name, episode, pauses });
         else if (isOwnInstance(episode.key))
           firing.push({ name, episode: isOwner(session, rule) ? episode : withoutErrorText(episode), pauses });
         else hidden.add(name);
@@ -324,7 +334,7 @@ export class Alerts {
   /** Returns the patterns that each current rule reads. */
   paths(): readonly { readonly query: StoredRule; readonly reads: readonly string[] }[] {
     return this.#options.cluster.metaState.alertRules.flatMap((query) => {
-      const { rule } = this.#parts.rules.of(query.order);
+      const rule = this.#parts.rules.watching(query.order);
       return rule instanceof RingtideError || query.alert.droppedAt !== undefined
         ? []
         : { query, reads: rule.readPaths };
@@ -365,6 +375,11 @@ export class Alerts {
       return reader !== undefined && this.access.maySeeDefinition(reader, rule) ? state : withoutDefinition(state);
     });
   }
+}
+
+function notesOnFollowed(paths: readonly string[]): readonly Note[] {
+  if (paths.length === 0) return [];
+  return [plainNote(`the alert also watches the default retention policy: ${listed(paths, MAX_LISTED)}`)];
 }
 
 function notesOnUnreadable(what: string, names: readonly string[]): readonly string[] {

@@ -1,48 +1,32 @@
 /* Finds the devices whose points miss the windows of a rule, and reports them in the rule's progress. */
-import {
-  type BlindDevice,
-  type BlindSpots,
-  MAX_BLIND_EXAMPLES,
-  MAX_SAVED_WATERMARKS,
-  type PendingInstance,
-  type SavedWatermark,
-} from "@ringtide/cluster";
-import { asRingtideError, msOfTicks, type Precision, ticksOf } from "@ringtide/common";
+import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES, type PendingInstance } from "@ringtide/cluster";
+import { asRingtideError, msOfTicks, type Precision, supports, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
-import { callsIn } from "@ringtide/sql";
 import { type Assignment, shortened } from "../continuous/assignment.ts";
+import type { RunTimes } from "../continuous/schedule.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
+import { BriefStates } from "./brief-states.ts";
 import type { Rule } from "./definition.ts";
-import { type EvaluationParts, type RuleRun, withRuleQuery } from "./evaluate.ts";
+import { type EvaluationParts, withRuleQuery } from "./evaluate.ts";
 import { instanceText, type Verdicts } from "./instances.ts";
-import { HISTORY_MS, type LateChanges, LateWindows, type WatchedRule } from "./late-windows.ts";
-import { forEachNewest, newestSelects } from "./newest-points.ts";
-import { type LatePoints, type WatermarkCheck, Watermarks } from "./watermarks.ts";
+import { BATCH_MS, type Checkpoint, findLatePoints, savedCheckpoint } from "./late-points.ts";
+import { HISTORY_MS, type LateChanges, type LatePoints, type LateRun, LateWindows } from "./late-windows.ts";
+import { forEachNewest, newestTimes } from "./series-reads.ts";
 
 const HOUR_MS = 3_600_000;
 /** A device that uploads once a day must stay listed. */
 const LISTED_MS = 25 * HOUR_MS;
-/** Limits the cost of checks: 40,000 series are checked once a minute. */
-const PAUSE_PER_SERIES_MS = 1.5;
+/** Limits the cost of looking for future points: 40,000 devices are checked once a minute. */
+const PAUSE_PER_DEVICE_MS = 1.5;
+const UNSET_CLOCK_BEFORE_MS = Date.UTC(2001, 0, 1);
 const TIMEOUT_MS = 10_000;
-/** Agents such as Telegraf buffer their points for about 10 s, which is no late batch. */
-const BATCH_MS = 15_000;
 /** Shorter than a night, so that the last reading of each day does not count as a sender that is sparse again. */
 const SPARSE_LISTED_MS = 4 * HOUR_MS;
-const MAX_NODE_SERIES = 500_000;
-/** The total length of the paths of a rule's saved watermarks. A node saves those of all its rules every few seconds. */
-const MAX_SAVED_PATHS_LENGTH = 1000;
-
-/** Counts show that a clock has stepped back, but not how far. */
-export const UNKNOWN_OFFSET_MS = 0;
+/** The limit on the devices that a rule counts as late, and on those that it counts as ahead. */
+const MAX_COUNTED_DEVICES = 10_000;
 
 const NO_FINDINGS: BlindSpots = { devices: 0, missed: 0, examples: [] };
-
-/** The number of watermarks that all rules of a node keep. */
-export interface WatermarkUsage {
-  series: number;
-}
 
 interface LateDevice {
   readonly cause: BlindDevice["cause"];
@@ -50,11 +34,8 @@ interface LateDevice {
   readonly at: bigint;
   /** When it last had late points that were not evaluated. */
   missedAt: bigint | undefined;
-}
-
-/** An import of old points must not raise the metric of blind devices, which pages operators. */
-function isHistory({ cause, offsetMs }: LateDevice): boolean {
-  return cause === "behind" && offsetMs > HISTORY_MS;
+  /** An import of old points must not raise the metric of blind devices, which pages operators. */
+  readonly isImport: boolean;
 }
 
 /** Returns how far a clock may be ahead. Its points are evaluated with that delay. */
@@ -64,148 +45,121 @@ export function aheadTolerance({ statement }: Rule, precision: Precision): bigin
 
 /** The checks of one rule during one attempt. Their failures are reported, and never fail a run. */
 export class BlindSpotChecks {
+  readonly rule: Rule;
   readonly #options: SessionServiceOptions;
   readonly #parts: EvaluationParts;
-  readonly #usage: WatermarkUsage;
   readonly #assignment: Assignment;
-  readonly #rule: Rule;
-  readonly #schedule: WatchedRule["schedule"];
-  readonly #watermarks: readonly Watermarks[];
+  readonly #schedule: RunTimes;
   readonly #windows: LateWindows;
+  readonly #briefStates: BriefStates;
   readonly #late = new Map<string, LateDevice>();
   /** The previous attempt's report, if it counted more devices than it named. */
   readonly #inherited: BlindSpots | undefined;
-  /** The newest timestamps of the devices that are ahead. */
-  #ahead = new Map<string, bigint>();
+  readonly #beganAt: bigint;
+  /** The newest timestamps of the devices that are ahead. Undefined until they have been read. */
+  #ahead: ReadonlyMap<string, bigint> | undefined;
+  /** When the newest timestamps are read again. */
+  #surveyAt = 0n;
   #since: bigint | undefined;
-  /** The time of the last successful check, and of the latest run that was due then. */
-  #checked: { readonly at: bigint; readonly now: bigint } | undefined;
-  /** The latest run that was due at the previous runner's last saved check. */
-  #inheritedRun: bigint | undefined;
-  /** The checks since the last successful one. If one failed, late points may have gone unnoticed. */
-  #dueChecks = 0;
-  #dueAt = 0n;
+  /** The late points up to here have been queued. */
+  #checkpoint: Checkpoint | undefined;
+  /** Those up to here have also had their effect, so the rule's next runner continues there. */
+  #handled: Checkpoint | undefined;
   #lastRun = 0n;
-  #reserved = 0;
-  #isOverLimit = false;
   #error: string | undefined;
-  #hasNews = false;
 
   constructor(
     options: SessionServiceOptions,
-    parts: EvaluationParts & { readonly watermarks: WatermarkUsage },
+    parts: EvaluationParts,
     assignment: Assignment,
-    watched: WatchedRule,
+    rule: Rule,
+    schedule: RunTimes,
   ) {
-    const { rule } = watched;
+    this.rule = rule;
     this.#options = options;
     this.#parts = parts;
-    this.#usage = parts.watermarks;
     this.#assignment = assignment;
-    this.#rule = rule;
-    this.#schedule = watched.schedule;
-    // Late points make SILENT fire, so only a clock that is ahead can hide something from it.
-    this.#watermarks = rule.isOnlySilence
-      ? []
-      : newestSelects(rule).map((select) => new Watermarks(select, options.precision));
-    this.#windows = new LateWindows(options, parts, watched);
+    this.#schedule = schedule;
+    this.#windows = new LateWindows(options, parts, rule, schedule);
+    this.#briefStates = new BriefStates(options, parts, rule, BigInt(assignment.order.created));
+    this.#beganAt = options.cluster.time.nowTicks();
     const saved = assignment.progress.blindSpots;
-    for (const { device, cause, offsetMs, at, isEvaluated } of saved?.examples ?? [])
-      if (cause !== "ahead")
-        this.#late.set(device, { cause, offsetMs, at: BigInt(at), missedAt: isEvaluated ? undefined : BigInt(at) });
+    for (const { device, cause, offsetMs, at, isEvaluated } of saved?.examples ?? []) {
+      if (cause === "ahead") continue;
+      const missedAt = isEvaluated ? undefined : BigInt(at);
+      const isImport = cause === "behind" && offsetMs > HISTORY_MS;
+      this.#late.set(device, { cause, offsetMs, at: BigInt(at), missedAt, isImport });
+    }
     this.#inherited = this.#late.size > 0 && saved && saved.devices > saved.examples.length ? saved : undefined;
-    if (saved?.checkedRun !== undefined && BigInt(saved.checkedRun) <= options.cluster.time.nowTicks())
-      this.#inheritedRun = BigInt(saved.checkedRun);
-    for (const { device, measurement, time } of saved?.watermarks ?? [])
-      this.#watermarks[measurement]?.restore(device, BigInt(time));
-    assignment.over.signal.addEventListener("abort", () => this.#setReserved(0), { once: true });
+    this.#checkpoint = savedCheckpoint(saved);
+    this.#handled = this.#checkpoint;
+    if (this.#checkpoint !== undefined && saved?.since !== undefined) this.#since = BigInt(saved.since);
   }
 
-  /** Call it before the run's own query, which then sees every point up to the watermarks. */
-  async check(run: RuleRun): Promise<void> {
-    const now = this.#options.cluster.time.nowTicks();
+  /** Call it before the run's own query. */
+  async check(run: LateRun): Promise<void> {
+    const { cluster } = this.#options;
     const wasClockSetBack = run.at < this.#lastRun;
-    // An outage fails both the check and its run. The check must precede the runs that catch up afterward.
-    const isRetry = run.at === this.#lastRun && this.#dueChecks > 0;
     this.#lastRun = run.at;
-    if (wasClockSetBack) {
-      this.#checked = undefined;
-      this.#inheritedRun = undefined;
-    } else if (run.at < this.#dueAt && !isRetry) return;
-    this.#dueChecks++;
-    this.#hasNews = true;
     this.#error = undefined;
-    await this.#attempt(run, (limited) =>
-      withRuleQuery(this.#parts, this.#rule, limited, (query) => this.#read(query, run.at, now)),
+    // Late points make SILENT fire, so only a clock that is ahead can hide something from it.
+    if (!this.rule.isOnlySilence && supports(cluster.metaState, "alertChanges"))
+      await this.#attempt(run, (limited) => this.#checkChanges(limited));
+    if (run.at >= this.#surveyAt || wasClockSetBack)
+      await this.#attempt(run, (limited) =>
+        withRuleQuery(this.#parts, this.rule, limited, (query) => this.#survey(query, run.at)),
+      );
+  }
+
+  async #checkChanges(run: LateRun): Promise<void> {
+    const { time } = this.#options.cluster;
+    const watched = { rule: this.rule, schedule: this.#schedule, at: run.at };
+    const { batches, changedFrom, checkpoint } = await withRuleQuery(this.#parts, this.rule, run, (query) =>
+      findLatePoints(this.#options, query, watched, this.#checkpoint),
     );
-    const tracked = this.#watermarks.reduce((sum, { size }) => sum + size, 0);
-    this.#setReserved(this.#assignment.over.signal.aborted ? 0 : tracked);
-    const series = Math.max(tracked, this.#assignment.progress.output?.targets ?? 0);
-    this.#dueAt = later(now + 1n, run.at + this.#ticks(Math.floor(series * PAUSE_PER_SERIES_MS)));
+    const missed = await this.#windows.add(run, batches);
+    const now = time.nowTicks();
+    for (const points of batches) {
+      if (points.isCertain) this.#addLate(points, missed.has(points.device), run.at, now);
+      else if (missed.has(points.device)) this.#since = now;
+    }
+    if (changedFrom !== undefined) this.#briefStates.examineFrom(changedFrom);
+    this.#since = earlier(now, this.#since ?? now);
+    this.#checkpoint = checkpoint;
   }
 
-  async #read(query: WorkingQuery, at: bigint, now: bigint): Promise<void> {
-    const { cluster, precision } = this.#options;
-    const { tagCondition } = this.#rule.statement;
-    const tolerance = aheadTolerance(this.#rule, precision);
-    const future = now + tolerance;
-    const ahead = new Map<string, bigint>();
-    const onNewest = (device: string, time: bigint): void => {
-      // A slow query also sees the points that are written meanwhile.
-      if (time > future && time > cluster.time.nowTicks() + tolerance && ahead.size < MAX_NODE_SERIES)
-        ahead.set(device, time);
-    };
-    // A series may also be new to the rule because it was retagged, or because its watermark was not kept.
-    const mayBeOld = tagCondition !== undefined || this.#isOverLimit || this.#checked === undefined;
-    const checkedRun = this.#checked?.at ?? this.#inheritedRun;
-    this.#isOverLimit = false;
-    if (this.#rule.isOnlySilence)
-      for (const select of newestSelects(this.#rule)) await forEachNewest(query, select, { after: future }, onNewest);
-    for (const watermarks of this.#watermarks)
-      await watermarks.check(query, {
-        now,
-        closedUpTo: checkedRun === undefined ? undefined : this.#closedAfter(checkedRun),
-        batches: this.#batchBounds(this.#schedule.upTo(now)),
-        historyUpTo: mayBeOld ? now : now - this.#ticks(HISTORY_MS),
-        backfillTicks: this.#ticks(HOUR_MS),
-        reserve: () => this.#reserve(),
-        onNewest,
-        onLate: (points) => this.#addLate(points, at, now),
-        onStepBack: (device) =>
-          this.#late.set(device, { cause: "behind", offsetMs: UNKNOWN_OFFSET_MS, at: now, missedAt: now }),
-      });
-    if (this.#checked === undefined || this.#dueChecks > 1) this.#since = cluster.time.nowTicks();
-    this.#dueChecks = 0;
-    // The runs that are catching up follow without a check, and close their windows too.
-    this.#checked = { at: this.#schedule.upTo(now), now };
-    this.#ahead = ahead;
-    this.#removeRecovered(now);
-  }
-
-  /** Returns the latest time that no window after this run includes. */
-  #closedAfter(run: bigint): bigint {
-    const { overTicks, everyTicks } = this.#rule.statement;
-    return run + everyTicks - overTicks;
-  }
-
-  #batchBounds(at: bigint): WatermarkCheck["batches"] {
-    const { when, forTicks = 0n, overTicks, everyTicks } = this.#rule.statement;
-    const delay = this.#ticks(BATCH_MS);
-    if (this.#checked === undefined || delay >= overTicks - everyTicks) return undefined;
-    if (!callsIn(when).some((call) => call.function === "last_value")) return undefined;
-    // A batch that is shorter than FOR cannot hide an event that is meant to fire.
-    return { upTo: this.#checked.at - delay, minTicks: later(forTicks, 2n * (at - this.#checked.at)) };
-  }
-
-  #addLate(points: LatePoints, at: bigint, now: bigint): void {
-    const { device, time, newest } = points;
-    const cause = time === newest ? "behind" : "late";
+  #addLate({ device, from, to, newest }: LatePoints, isMissed: boolean, at: bigint, now: bigint): void {
+    const listed = this.#late.get(device);
+    if (listed === undefined && this.#late.size >= MAX_COUNTED_DEVICES) return;
+    const isHistory = to < now - this.#ticks(HISTORY_MS);
+    // A clock without a battery keeps writing such times, but an import of them is rare.
+    const isClockUnset = listed !== undefined && to < this.#ticks(UNSET_CLOCK_BEFORE_MS);
+    const isBehind = newest <= at - this.rule.statement.overTicks;
+    if (isHistory && !isBehind && listed?.isImport === false) return;
     this.#late.set(device, {
-      cause,
-      offsetMs: this.#msOf(now - time),
+      cause: isBehind || isHistory ? "behind" : "late",
+      offsetMs: this.#msOf(now - (isBehind || isHistory ? to : from)),
       at: now,
-      missedAt: this.#windows.add(points, at) ? this.#late.get(device)?.missedAt : now,
+      missedAt: isMissed ? now : listed?.missedAt,
+      isImport: isHistory && !isClockUnset,
     });
+  }
+
+  /** Finds the devices that are ahead, and those that are on time again. */
+  async #survey(query: WorkingQuery, at: bigint): Promise<void> {
+    const { cluster, precision } = this.#options;
+    const now = cluster.time.nowTicks();
+    const devices = this.#assignment.progress.output?.targets ?? 0;
+    const tolerance = aheadTolerance(this.rule, precision);
+    const ahead = new Map<string, bigint>();
+    await forEachNewest(query, this.rule, { after: now + tolerance }, (device, time) => {
+      // A slow query also sees the points that are written meanwhile.
+      if (time > cluster.time.nowTicks() + tolerance && ahead.size < MAX_COUNTED_DEVICES) ahead.set(device, time);
+    });
+    this.#ahead = ahead;
+    await this.#removeRecovered(query, now);
+    if (this.rule.isOnlySilence) this.#since ??= now;
+    this.#surveyAt = later(now + 1n, at + this.#ticks(Math.floor(devices * PAUSE_PER_DEVICE_MS)));
   }
 
   /** Call it after each run, with the instances whose FOR could not complete because no further point arrived. */
@@ -218,31 +172,40 @@ export class BlindSpotChecks {
       // A late sender looks sparse too, and needs other advice.
       if (listed !== undefined && listed.cause !== "sparse") continue;
       const offsetMs = this.#msOf(at - BigInt(instance.startsAt));
-      this.#late.set(device, { cause: "sparse", offsetMs, at, missedAt: listed === undefined ? undefined : at });
+      this.#late.set(device, {
+        cause: "sparse",
+        offsetMs,
+        at,
+        missedAt: listed === undefined ? undefined : at,
+        isImport: false,
+      });
     }
-    if (instances.length > 0) this.#report();
   }
 
-  #removeRecovered(now: bigint): void {
-    for (const [device, late] of this.#late) {
-      if (late.cause === "sparse") continue;
-      const newest = this.#watermarks.flatMap((watermarks) => watermarks.newestOf(device) ?? []);
-      const isOnTime = newest.every((time) => earlier(time, now) > late.at + this.#ticks(HOUR_MS));
+  async #removeRecovered(query: WorkingQuery, now: bigint): Promise<void> {
+    const hour = this.#ticks(HOUR_MS);
+    const listed = [...this.#late].filter(([, { cause }]) => cause !== "sparse");
+    const devices = listed.filter(([, { at }]) => at + hour < now).map(([device]) => device);
+    const newest = await newestTimes(query, this.rule, { upTo: now, devices });
+    for (const [device, late] of listed) {
+      // A device without points has been deleted.
+      const isOnTime = (newest.get(device) ?? now) > late.at + hour;
       if (isOnTime || Math.abs(this.#msOf(now - late.at)) > LISTED_MS) this.#late.delete(device);
-      else if (late.missedAt !== undefined && late.at - late.missedAt > this.#ticks(HOUR_MS)) late.missedAt = undefined;
+      else if (late.missedAt !== undefined && late.at - late.missedAt > hour) late.missedAt = undefined;
     }
   }
 
-  /** Returns the verdicts of a run, with those of the late windows added. */
-  async withLateWindows<T extends Verdicts>(run: RuleRun, firing: ReadonlySet<string>, verdicts: T): Promise<T> {
+  /** Returns the verdicts of a run, with those of the late windows and brief states added. */
+  async withPastWindows<T extends Verdicts>(run: LateRun, verdicts: T): Promise<T> {
     const changes: LateChanges = { fired: new Map(), resolved: [] };
-    this.#windows.dropSuperseded((device) => this.#watermarks[0]?.newestOf(device), firing, run.at);
-    await this.#attempt(run, (limited) => this.#windows.evaluate(limited, firing, verdicts, changes));
+    await this.#attempt(run, (limited) => this.#windows.evaluate(limited, verdicts, changes));
     for (const device of this.#windows.unfinished.keys()) {
       const late = this.#late.get(device);
       if (late !== undefined) late.missedAt = late.at;
+      else this.#since = this.#options.cluster.time.nowTicks();
     }
-    if (this.#hasNews) this.#report();
+    this.#briefStates.examineFrom(run.at - this.rule.statement.everyTicks - this.#ticks(BATCH_MS));
+    await this.#attempt(run, (limited) => this.#briefStates.evaluate(limited, verdicts, changes));
     return {
       ...verdicts,
       fired: [...verdicts.fired.filter(({ key }) => !changes.fired.has(key)), ...changes.fired.values()],
@@ -250,65 +213,41 @@ export class BlindSpotChecks {
     };
   }
 
-  /** Call it once the run's changes are stored. */
+  /** Call it once the run's changes are stored. It updates the rule's progress. */
   committed(fired: readonly { readonly key: string }[]): void {
     this.#windows.committed(new Set(fired.map(({ key }) => key)));
+    this.#briefStates.committed();
+    if (this.#windows.isIdle) this.#handled = this.#checkpoint;
+    // The devices that were ahead stay reported until they have been read again.
+    const { devices, missed, examples } = this.#assignment.progress.blindSpots ?? NO_FINDINGS;
+    const keepsFindings = this.#ahead === undefined && this.#late.size === 0;
+    this.#assignment.setBlindSpots({
+      ...(keepsFindings ? { devices, missed, examples } : this.#findings(this.#options.cluster.time.nowTicks())),
+      ...(this.#since !== undefined && { since: String(this.#since) }),
+      ...(this.#handled && { position: this.#handled.position, checkedRun: String(this.#handled.run) }),
+      ...(this.#error !== undefined && { error: this.#error }),
+    });
   }
 
-  async #attempt(run: RuleRun, work: (limited: RuleRun) => Promise<void>): Promise<void> {
+  async #attempt(run: LateRun, work: (limited: LateRun) => Promise<void>): Promise<void> {
     try {
       await work({ ...run, request: { ...run.request, timeoutMs: TIMEOUT_MS } });
     } catch (error) {
       if (run.request.signal.aborted) throw error;
       const { code, message } = asRingtideError(error);
       this.#error = shortened(`${code}: ${message}`);
-      this.#hasNews = true;
     }
-  }
-
-  #report(): void {
-    this.#hasNews = false;
-    const limit = `the rules of its node watch more than ${MAX_NODE_SERIES} series: narrow their patterns`;
-    const error = this.#error ?? (this.#isOverLimit ? limit : undefined);
-    const checked = this.#checked;
-    const { since: _since, error: _error, ...previous } = this.#assignment.progress.blindSpots ?? NO_FINDINGS;
-    const current = checked && {
-      ...this.#findings(checked.now),
-      checkedRun: String(checked.at),
-      watermarks: this.#watermarksToSave(checked.at),
-    };
-    // Runs find sparse senders even if no check succeeds.
-    const hasSparse = checked === undefined && this.#late.values().some(({ cause }) => cause === "sparse");
-    this.#assignment.setBlindSpots({
-      ...(this.#since !== undefined && { since: String(this.#since) }),
-      ...(current ?? previous),
-      ...(hasSparse && this.#findings(this.#lastRun)),
-      ...(error !== undefined && { error }),
-    });
-  }
-
-  /** The next points of the other series are in windows that the next runner still evaluates. */
-  #watermarksToSave(run: bigint): readonly SavedWatermark[] {
-    const limit = Math.floor(MAX_SAVED_WATERMARKS / this.#watermarks.length);
-    const saved: SavedWatermark[] = [];
-    let length = 0;
-    for (const [measurement, watermarks] of this.#watermarks.entries())
-      for (const { device, time } of watermarks.overdue(this.#closedAfter(run), limit)) {
-        if (device !== shortened(device) || length + device.length > MAX_SAVED_PATHS_LENGTH) continue;
-        length += device.length;
-        saved.push({ device, measurement, time: String(time) });
-      }
-    return saved;
   }
 
   #findings(now: bigint): BlindSpots {
     const hourAgo = now - this.#ticks(HOUR_MS);
-    const late = [...this.#late].filter(([device]) => !this.#ahead.has(device));
+    const allAhead = this.#ahead ?? new Map<string, bigint>();
+    const late = [...this.#late].filter(([device]) => !allAhead.has(device));
     const { missed = [], other = [] } = Object.groupBy(late, ([, device]) =>
-      (device.missedAt ?? hourAgo) > hourAgo && !isHistory(device) ? "missed" : "other",
+      (device.missedAt ?? hourAgo) > hourAgo && !device.isImport ? "missed" : "other",
     );
     // Late devices keep a place, so that the report has both kinds of advice.
-    const ahead = this.#ahead.entries().take(MAX_BLIND_EXAMPLES - Math.min(2, late.length));
+    const ahead = allAhead.entries().take(MAX_BLIND_EXAMPLES - Math.min(2, late.length));
     const examples = Array.from(ahead, ([device, time]): BlindDevice => {
       return { device: shortened(device), cause: "ahead", offsetMs: this.#msOf(time - now), at: String(now) };
     });
@@ -318,23 +257,12 @@ export class BlindSpotChecks {
       examples.push(missedAt === undefined ? { ...example, isEvaluated: true } : example);
     }
     // The devices that the previous node only counted are unknown here until they send again.
-    const inherited = late.length > 0 && (this.#since ?? now) > hourAgo ? this.#inherited : undefined;
+    const inherited = late.length > 0 && this.#beganAt > hourAgo ? this.#inherited : undefined;
     return {
-      devices: Math.max(this.#ahead.size + late.length, inherited?.devices ?? 0),
-      missed: this.#ahead.size + missed.length,
+      devices: Math.max(allAhead.size + late.length, inherited?.devices ?? 0),
+      missed: allAhead.size + missed.length,
       examples,
     };
-  }
-
-  #reserve(): boolean {
-    if (this.#usage.series >= MAX_NODE_SERIES) this.#isOverLimit = true;
-    else this.#setReserved(this.#reserved + 1);
-    return !this.#isOverLimit;
-  }
-
-  #setReserved(series: number): void {
-    this.#usage.series += series - this.#reserved;
-    this.#reserved = series;
   }
 
   #ticks(ms: number): bigint {

@@ -5,12 +5,14 @@ import { type Note, plainNote, warningNote } from "@ringtide/query";
 import { aggregatesLocf, callsIn, entryOf } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
-import { aheadTolerance, UNKNOWN_OFFSET_MS } from "./blind-spots.ts";
+import { aheadTolerance } from "./blind-spots.ts";
 import type { Rule } from "./definition.ts";
 import { NO_INSTANCES } from "./evaluate.ts";
-import { forEachNewest, newestSelects } from "./newest-points.ts";
+import { forEachNewest } from "./series-reads.ts";
 
 const DAY_MS = 86_400_000;
+/** Release 0.6.0 reports this for a clock that has stepped back. */
+const UNKNOWN_OFFSET_MS = 0;
 
 const ADVICE: Readonly<Record<BlindDevice["cause"], string>> = {
   ahead:
@@ -75,11 +77,10 @@ export async function timestampNotes(
   const filter = holds || rule.isOnlySilence ? { after: future } : {};
   const ahead = new Map<string, bigint>();
   const old = new Map<string, bigint>();
-  for (const select of newestSelects(rule))
-    await forEachNewest(query, select, filter, (device, time) => {
-      if (time > future) ahead.set(device, time - now);
-      else if (time <= now - overTicks) old.set(device, now - time);
-    });
+  await forEachNewest(query, rule, filter, (device, time) => {
+    if (time > future) ahead.set(device, time - now);
+    else if (time <= now - overTicks) old.set(device, now - time);
+  });
   const list = (offsets: Map<string, bigint>, suffix: string): string => {
     const first = offsets.entries().take(MAX_BLIND_EXAMPLES);
     const named = Array.from(

@@ -12,6 +12,7 @@ import {
   type Expression,
   entryOf,
   isAggregate,
+  type PathText,
   type SelectStatement,
   seriesIn,
   silentMeasurement,
@@ -21,7 +22,7 @@ import { valueAt } from "@ringtide/tsfile";
 export interface Aggregate {
   /** As the statement spells it. */
   readonly name: string;
-  readonly expression: Expression;
+  readonly expression: Call;
   readonly column: number;
   readonly isCount: boolean;
 }
@@ -32,6 +33,8 @@ export interface Comparison {
   /** Undefined for SILENT(*). */
   readonly column: number | undefined;
   readonly aggregates: readonly Aggregate[];
+  /** True if it has the constant NaN, and so decides for itself what such a value means. */
+  readonly namesNaN: boolean;
   /** A bit for each of the rule's `measurements` that it reads. */
   readonly measurementMask: number;
 }
@@ -66,6 +69,7 @@ export class Rule {
   /** True if WHEN cannot hold without a SILENT. */
   readonly isOnlySilence: boolean;
   readonly aggregates: Aggregate[] = [];
+  readonly comparisons: Comparison[] = [];
   readonly timeTests: TimeTest[] = [];
   /** The columns of the SELECT. SILENT(*) has none, but a query of its own. */
   readonly columns: Expression[] = [];
@@ -96,17 +100,20 @@ export class Rule {
     if (held !== undefined) this.#addColumn(callOf("duration", [seriesNamed(held.text)]));
   }
 
+  /** Returns the rule with other clauses. */
+  with(clauses: Partial<CreateAlertStatement>): Rule {
+    return new Rule({ ...this.statement, ...clauses }, this.#sql, this.#valueNames);
+  }
+
   /** Returns a query over the window of the run at this time. */
   selectAt(at: bigint, columns: readonly Expression[]): SelectStatement {
     const { paths, tagCondition, tagKeys, overTicks } = this.statement;
-    const bound = (comparison: ">" | "<=", value: bigint): Expression =>
-      callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
     return {
       kind: "select",
       last: false,
       items: columns.map((expression) => ({ expression, alias: undefined })),
       from: paths,
-      where: callOf("and", [bound(">", at - overTicks), bound("<=", at)]),
+      where: timeRange(at - overTicks, at),
       ...(tagCondition && { tagCondition }),
       groupBy: undefined,
       groupByLevels: undefined,
@@ -133,7 +140,7 @@ export class Rule {
     }
     const measurementMask = this.#maskOf(expression);
     if (silentMeasurement(expression) === "*")
-      return { kind: "comparison", isNegated, column: undefined, aggregates: [], measurementMask };
+      return { kind: "comparison", isNegated, column: undefined, aggregates: [], namesNaN: false, measurementMask };
     const aggregates: Aggregate[] = [];
     const value = mapAggregates(expression, (call) => {
       const aggregate = this.#addAggregate(call);
@@ -142,7 +149,11 @@ export class Rule {
     });
     // The comparison makes the query check that the series in `WHEN last_value(open)` is BOOLEAN.
     const test = entryOf(name).result === "BOOLEAN" ? value : callOf("=", [value, TRUE]);
-    return { kind: "comparison", isNegated, column: this.#addColumn(test), aggregates, measurementMask };
+    const column = this.#addColumn(test);
+    const namesNaN = callsIn(test).some(({ inputs }) => inputs.some(isNaNConstant));
+    const comparison: Comparison = { kind: "comparison", isNegated, column, aggregates, namesNaN, measurementMask };
+    this.comparisons.push(comparison);
+    return comparison;
   }
 
   #addAggregate(call: Call): Aggregate {
@@ -152,7 +163,7 @@ export class Rule {
       ? this.#sql.slice(place.offset, place.offset + place.length)
       : `count(${seriesIn(call)[0]?.text})`;
     const name = this.#valueNames[text] ?? text;
-    let aggregate = this.aggregates.find((known) => known.name === name);
+    let aggregate = this.aggregates.find((known) => known.name === name && known.expression.function === call.function);
     if (aggregate === undefined) {
       aggregate = { name, expression: call, column: this.#addColumn(call), isCount: isCount(call) };
       this.aggregates.push(aggregate);
@@ -175,8 +186,25 @@ export const COUNT_ALL: Expression = callOf("count", [seriesNamed("*")]);
 
 const TRUE: Expression = { kind: "constant", value: { kind: "boolean", value: true } };
 
-function seriesNamed(text: string): Expression {
-  return { kind: "series", path: { text, place: { offset: 0, length: 0 } } };
+export function pathOf(text: string): PathText {
+  return { text, place: { offset: 0, length: 0 } };
+}
+
+export function seriesNamed(text: string): Expression {
+  return { kind: "series", path: pathOf(text) };
+}
+
+export function timeBound(comparison: ">" | "<=", value: bigint): Expression {
+  return callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+}
+
+/** Returns the condition for `(after, upTo]`. */
+export function timeRange(after: bigint, upTo: bigint): Expression {
+  return callOf("and", [timeBound(">", after), timeBound("<=", upTo)]);
+}
+
+function isNaNConstant(expression: Expression): boolean {
+  return expression.kind === "constant" && expression.value.kind === "decimal" && Number.isNaN(expression.value.value);
 }
 
 function isCount(aggregate: Call): boolean {
@@ -189,7 +217,7 @@ function needsSilence(condition: Expression): boolean {
   return silentMeasurement(condition) !== undefined;
 }
 
-function mapAggregates(expression: Expression, map: (aggregate: Call) => Expression): Expression {
+export function mapAggregates(expression: Expression, map: (aggregate: Call) => Expression): Expression {
   if (expression.kind !== "call") return expression;
   if (isAggregate(expression.function)) return map(expression);
   return { ...expression, inputs: expression.inputs.map((input) => mapAggregates(input, map)) };

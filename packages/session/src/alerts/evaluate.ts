@@ -11,7 +11,7 @@ import {
   type QueryResult,
   resolveSelectQuotes,
 } from "@ringtide/query";
-import { type Expression, expressionsOf, seriesIn } from "@ringtide/sql";
+import { type Expression, expressionsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Column, hasBit, valueAt } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { on } from "../access/needs.ts";
@@ -19,7 +19,8 @@ import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { COUNT_ALL, type Rule, withoutPoints } from "./definition.ts";
-import { HAS_POINTS, VerdictBuilder, type VerdictOptions, type Verdicts } from "./instances.ts";
+import { HAS_POINTS, type Instance, VerdictBuilder, type VerdictOptions, type Verdicts } from "./instances.ts";
+import { columnsWithoutNaN } from "./nan-readings.ts";
 
 export interface EvaluationParts {
   readonly guard: Guard;
@@ -51,7 +52,23 @@ export const NO_INSTANCES = "no device matches the rule";
 
 /** Evaluates a rule at `strong` consistency. A query that fails midway gives no verdicts at all. */
 export function evaluate(parts: EvaluationParts, rule: Rule, run: RuleRun & VerdictOptions): Promise<Evaluation> {
-  return withRuleQuery(parts, rule, run, (query) => new Evaluator(rule, run, query).run());
+  return withRuleQuery(parts, rule, run, async (query) => {
+    const evaluator = new Evaluator(rule, rule.columns, run, query);
+    const plain = await evaluator.run();
+    const columns = await columnsWithoutNaN(query, rule, run.at, evaluator.sawNaN);
+    if (columns === undefined) return plain;
+    const covered = new Set<string>();
+    const numeric = await new Evaluator(rule, columns, { ...run, onInstance: (key) => covered.add(key) }, query).run();
+    // A series that is no number has no NaN, and the second query has skipped it.
+    const isSkipped = ({ key }: Instance): boolean => !covered.has(key);
+    return {
+      ...plain,
+      fired: [...numeric.fired, ...plain.fired.filter(isSkipped)],
+      overflow: numeric.overflow,
+      pending: new Map([...numeric.pending, ...plain.pending.entries().filter(([key]) => !covered.has(key))]),
+      resolved: [...numeric.resolved, ...plain.resolved.filter(isSkipped)],
+    };
+  });
 }
 
 /** Calls `read` within the limits of a query. Throws NO_PERMISSION unless the user may read all paths of the rule. */
@@ -85,7 +102,12 @@ function hasPoints(counts: readonly Column[], row: number): boolean {
 
 type RowVisitor = (key: string, columns: readonly Column[], row: number) => void;
 
-async function forEachRow({ batches }: QueryResult, visit: RowVisitor): Promise<void> {
+/** Runs a query that has a row for each device or tag set. */
+export function openByInstance(query: WorkingQuery, select: SelectStatement): Promise<QueryResult> {
+  return query.open(select, { rules: RULES, takesSets: true, takesDevices: true, mixesDevices: true });
+}
+
+export async function forEachRow({ batches }: QueryResult, visit: RowVisitor): Promise<void> {
   for await (const batch of batches) {
     const { rows, partitions, columns } = batch as PartitionedBatch;
     for (let row = 0; row < rows; row++) visit(partitions[row] as string, columns, row);
@@ -94,6 +116,7 @@ async function forEachRow({ batches }: QueryResult, visit: RowVisitor): Promise<
 
 class Evaluator {
   readonly #rule: Rule;
+  readonly #columns: readonly Expression[];
   readonly #at: bigint;
   readonly #query: WorkingQuery;
   readonly #builder: VerdictBuilder;
@@ -101,16 +124,23 @@ class Evaluator {
   /** The masks of the known instances for which the rule's SELECT has not returned a row yet. */
   #pending = new Map<string, number>();
 
-  constructor(rule: Rule, run: RuleRun & VerdictOptions, query: WorkingQuery) {
+  /** `columns` are those of the rule, or stand for them. */
+  constructor(rule: Rule, columns: readonly Expression[], run: RuleRun & VerdictOptions, query: WorkingQuery) {
     this.#rule = rule;
+    this.#columns = columns;
     this.#at = run.at;
     this.#query = query;
     this.#builder = new VerdictBuilder(rule, run);
     this.#isByTags = rule.statement.tagKeys !== undefined;
   }
 
+  get sawNaN(): boolean {
+    return this.#builder.sawNaN;
+  }
+
   async run(): Promise<Evaluation> {
-    const { columns, measurements } = this.#rule;
+    const { measurements } = this.#rule;
+    const columns = this.#columns;
     const result = columns.length === 0 ? undefined : await this.#open(columns);
     if (this.#isByTags) await this.#listTagSets(result?.skipped);
     if (measurements.includes("*")) await this.#countAllPoints();
@@ -129,8 +159,7 @@ class Evaluator {
   }
 
   #open(columns: readonly Expression[]): Promise<QueryResult> {
-    const forms = { rules: RULES, takesSets: true, takesDevices: true, mixesDevices: true };
-    return this.#query.open(this.#rule.selectAt(this.#at, columns), forms);
+    return openByInstance(this.#query, this.#rule.selectAt(this.#at, columns));
   }
 
   /** ALIGN BY TAGS omits the sets without points. A skipped series has no rows either, but is not silent. */

@@ -17,7 +17,7 @@ import type { StoredQueryAccess } from "../access/stored-queries.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
-import { instanceText, pairsText } from "./instances.ts";
+import { deviceOfInstance, instanceText, pairsText } from "./instances.ts";
 
 const MAX_LISTED = 10;
 
@@ -52,7 +52,8 @@ export async function showHistory(
     }
     const mayRead = access.instanceFilter(session, history);
     for (const episode of history.episodes) {
-      if (mayRead(episode.startsAt)) rows.push({ name, start: BigInt(episode.startsAt), episode });
+      if (mayRead(episode.startsAt, deviceOfInstance(episode)))
+        rows.push({ name, start: BigInt(episode.startsAt), episode });
       else hidden.add(name);
     }
     if (history.evicted !== undefined) evicted.set(name, mergeEvicted(evicted.get(name), history.evicted));

@@ -25,6 +25,8 @@ export interface VerdictOptions {
   readonly firing: ReadonlySet<string>;
   /** The keys of the instances that wait for FOR. */
   readonly pending?: ReadonlySet<string>;
+  /** The keys that are left out, as if they were not in the schema. */
+  readonly ignored?: ReadonlySet<string>;
   readonly maxFired: number;
   /** If true, no instance begins to fire because points are missing. */
   readonly ignoresSilence: boolean;
@@ -65,6 +67,8 @@ const MAX_VALUE_LENGTH = 100;
 
 /** Collects the verdicts of one run. It creates objects only for the instances that change or are pending. */
 export class VerdictBuilder {
+  /** True if a comparison was unknown because of a NaN. */
+  sawNaN = false;
   readonly #rule: Rule;
   readonly #options: VerdictOptions;
   readonly #unseen: Set<string>;
@@ -89,7 +93,7 @@ export class VerdictBuilder {
   /** `measurementMask` has a bit for each of the rule's measurements that the device or tag set has. */
   add(key: string, measurementMask: number, columns: readonly Column[], row: number): void {
     const { when, until, whenMask } = this.#rule;
-    if ((measurementMask & whenMask) === 0) return;
+    if ((measurementMask & whenMask) === 0 || this.#options.ignored?.has(key) === true) return;
     this.#columns = columns;
     this.#row = row;
     this.#measurementMask = measurementMask;
@@ -144,6 +148,10 @@ export class VerdictBuilder {
     // A tag set has a count of 0 even for a measurement that it lacks.
     if (lacksMeasurement && (value === null || (aggregates.some(isCount) && this.#hasNoPoints(comparison))))
       return clause === "until" ? ABSENT : FALSE;
+    if (!comparison.namesNaN && this.#hasNaN(aggregates)) {
+      this.sawNaN = true;
+      return UNKNOWN;
+    }
     if (value === null) return UNKNOWN;
     if (clause === "when without silence" && !lacksMeasurement && this.#hasNoPoints(comparison)) return UNKNOWN;
     return value === isNegated ? FALSE : TRUE;
@@ -154,6 +162,15 @@ export class VerdictBuilder {
     for (const { column: at, isCount } of aggregates)
       if (isCount ? this.#isPositive(at) : hasBit((this.#columns[at] as Column).present, this.#row)) return false;
     return true;
+  }
+
+  #hasNaN(aggregates: readonly Aggregate[]): boolean {
+    for (const { column } of aggregates) {
+      const { type, values, present } = this.#columns[column] as Column;
+      const isReal = type === DataType.DOUBLE || type === DataType.FLOAT;
+      if (isReal && Number.isNaN(values[this.#row]) && hasBit(present, this.#row)) return true;
+    }
+    return false;
   }
 
   #isPositive(column: number): boolean {
@@ -190,7 +207,12 @@ export function labelsOfInstance(key: string, tagKeys: readonly string[] | undef
 export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): string {
   if (key === FAILING_INSTANCE) return "(rule failing)";
   if (key === OVERFLOW_INSTANCE) return "(overflow)";
-  return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";
+  return deviceOfInstance({ key, labels }) ?? (pairsText(labels, "=") || "(no tags)");
+}
+
+/** Returns undefined for a tag set, and for the rule's own instances. */
+export function deviceOfInstance({ key, labels }: Pick<Episode, "key" | "labels">): string | undefined {
+  return labels["device"] === key ? key : undefined;
 }
 
 export function pairsText(pairs: Episode["labels"], separator: string): string {

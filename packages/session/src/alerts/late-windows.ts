@@ -2,24 +2,24 @@
  * Evaluates the past windows of devices whose points arrived late. The outcome joins the verdicts of the current run,
  * so a batch starts at most one episode per device, and episodes stay in order.
  */
-import { type AlertPause, isDuring, pausesOf, type StoredAlert } from "@ringtide/cluster";
+import { isDuring } from "@ringtide/cluster";
 import { msOfTicks, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
-import { callsIn, type FunctionName, formatTimestamp, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { callOf, callsIn, type Expression, type FunctionName, isAggregate, seriesIn } from "@ringtide/sql";
 import type { RunTimes } from "../continuous/schedule.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import { Rule } from "./definition.ts";
+import { pathOf, type Rule } from "./definition.ts";
 import { type EvaluationParts, evaluate, type RuleRun, withRuleQuery } from "./evaluate.ts";
 import type { Instance, Verdicts } from "./instances.ts";
-import { forEachNewest, MAX_LISTED_DEVICES, newestSelects, pathOf } from "./newest-points.ts";
-import type { LatePoints } from "./watermarks.ts";
+import { inLateWindow, type PastEpisodes } from "./past-episodes.ts";
+import { MAX_LISTED_DEVICES, newestTimes } from "./series-reads.ts";
 
 /** Older points are history, and fire nothing. */
 export const HISTORY_MS = 86_400_000;
 /** Late windows delay the current run by this time, or by a quarter of EVERY if that is less. */
 const MAX_WORK_MS = 5000;
 const MAX_WINDOWS = 1500;
-const MAX_RESOLVED = 2000;
+const MAX_SUSPECTS = 1000;
 
 /**
  * With these functions, an empty window gives null, so the regular runs cannot contradict a late window. Unlike `sum`,
@@ -57,13 +57,43 @@ function canEvaluateLate({ statement: { when, until, tagKeys, forTicks }, measur
   return conditions.flatMap(callsIn).every((call) => LATE_FUNCTIONS.has(call.function));
 }
 
-export interface WatchedRule {
-  readonly rule: Rule;
-  readonly schedule: RunTimes;
-  /** The last run that changed an instance before this node took over. */
-  readonly changedAt: bigint;
-  /** The current state, or undefined if the rule is gone. */
-  readonly stored: () => StoredAlert | undefined;
+/**
+ * Returns a condition that holds for a time range if `condition` may hold for any window in it, or undefined if there is
+ * no simple one. Each aggregate of LATE_FUNCTIONS lies between the minimum and the maximum.
+ */
+function boundingCondition(condition: Expression): Expression | undefined {
+  if (condition.kind !== "call") return undefined;
+  const { function: name, inputs } = condition;
+  if (name === "and" || name === "or") {
+    const operands = inputs.flatMap((input) => boundingCondition(input) ?? []);
+    return operands.length === inputs.length ? callOf(name, operands) : undefined;
+  }
+  const [aggregate, limit] = inputs;
+  if (!["<", "<=", ">", ">="].includes(name) || aggregate?.kind !== "call" || limit?.kind !== "constant")
+    return undefined;
+  if (!isAggregate(aggregate.function)) return undefined;
+  const bound = name.startsWith(">") ? "max_value" : "min_value";
+  return callOf(name, [{ ...aggregate, function: bound }, limit]);
+}
+
+/** Returns the monotonic time until which a run may evaluate past windows. */
+export function endOfLateWork({ clock, precision }: SessionServiceOptions, { statement }: Rule): number {
+  return clock.monotonicMs() + Math.min(MAX_WORK_MS, msOfTicks(statement.everyTicks, precision) / 4);
+}
+
+/** A run, with what it knows of the rule's instances. */
+export interface LateRun extends RuleRun {
+  readonly firing: ReadonlySet<string>;
+  readonly past: PastEpisodes;
+}
+
+/** The time range in which a device has received points. Both ends are inclusive. */
+export interface LatePoints {
+  readonly device: string;
+  readonly from: bigint;
+  readonly to: bigint;
+  /** The device's newest timestamp that is not in the future. */
+  readonly newest: bigint;
 }
 
 /** The inclusive ends of a device's first and last window to evaluate. */
@@ -85,77 +115,85 @@ export class LateWindows {
   readonly #parts: EvaluationParts;
   readonly #rule: Rule;
   readonly #schedule: RunTimes;
-  readonly #stored: WatchedRule["stored"];
   readonly #isSupported: boolean;
   readonly #queue = new Map<string, Windows>();
-  /** The window that last resolved each device, oldest first. An earlier window could repeat that episode. */
-  readonly #resolvedAt = new Map<string, bigint>();
-  /** The same for all other devices. */
-  #othersResolvedAt: bigint;
   /** The devices that the current run has fired itself. They stay queued until its commit, which may fail. */
   #firedOnTime: ReadonlySet<string> = new Set();
-  #stopAtMs = 0;
 
-  constructor(options: SessionServiceOptions, parts: EvaluationParts, watched: WatchedRule) {
-    const { rule, schedule, changedAt, stored } = watched;
+  constructor(options: SessionServiceOptions, parts: EvaluationParts, rule: Rule, schedule: RunTimes) {
     this.#options = options;
     this.#parts = parts;
     this.#rule = rule;
     this.#schedule = schedule;
-    this.#stored = stored;
     this.#isSupported = canEvaluateLate(rule);
-    this.#othersResolvedAt = changedAt;
   }
 
-  /** Queues the windows of these points. Returns false if some of the points will not be evaluated. */
-  add({ device, after, newest }: LatePoints, at: bigint): boolean {
-    const queued = this.#queue.get(device);
-    if (!this.#isSupported || after === undefined) return false;
-    if (queued === undefined && this.#queue.size >= MAX_LISTED_DEVICES) return false;
+  get isIdle(): boolean {
+    return this.#queue.size === 0;
+  }
+
+  /** Queues the windows of these points. Returns the devices for which some of the points will not be evaluated. */
+  async add(run: LateRun, batches: readonly LatePoints[]): Promise<ReadonlySet<string>> {
+    if (!this.#isSupported) return new Set(batches.map(({ device }) => device));
     const schedule = this.#schedule;
-    const wanted = later(schedule.after(after), schedule.first);
-    const oldest = schedule.upTo(at - ticksOf(HISTORY_MS, this.#options.precision));
-    const first = later(wanted, later(oldest, this.#resolvedAt.get(device) ?? this.#othersResolvedAt));
-    const last = earlier(schedule.after(newest - 1n), at);
-    if (first > last) return false;
-    this.#queue.set(device, { first: queued?.first ?? first, last });
-    return first - wanted < this.#rule.statement.overTicks && !this.#isHiddenByPause(device, first);
+    const { overTicks } = this.#rule.statement;
+    const oldest = schedule.upTo(run.at - ticksOf(HISTORY_MS, this.#options.precision));
+    const missed = new Set<string>();
+    const wanted = new Map<string, Windows>();
+    for (const { device, from, to, newest } of batches) {
+      const earliest = later(schedule.after(from - 1n), schedule.first);
+      const first = later(earliest, later(oldest, schedule.after(run.past.resolvedAt(device) - 1n)));
+      const last = earlier(earlier(schedule.upTo(to + overTicks - 1n), schedule.after(newest - 1n)), run.at);
+      if (first <= last) wanted.set(device, { first, last });
+      if (first > last || first - earliest >= overTicks || isHiddenByPause(run.past, device, first)) missed.add(device);
+    }
+    for (const [device, { first, last }] of await this.#withoutHarmless(run, wanted)) {
+      const queued = this.#queue.get(device);
+      if (queued === undefined && this.#queue.size >= MAX_LISTED_DEVICES) missed.add(device);
+      else
+        this.#queue.set(device, {
+          first: earlier(first, queued?.first ?? first),
+          last: later(last, queued?.last ?? last),
+        });
+    }
+    return missed;
   }
 
-  /** A run can see a batch before the check does. If it starts a paused episode, no earlier window can fire anymore. */
-  #isHiddenByPause(device: string, window: bigint): boolean {
-    if (!this.#pausesOf(device).some(({ from }) => window < BigInt(from))) return false;
-    return this.#stored()?.episodes.some(({ key, isMuted }) => key === device && isMuted === true) === true;
-  }
-
-  #pausesOf(device: string): readonly AlertPause[] {
-    return pausesOf(this.#stored()?.pauses ?? [], device);
+  /** Leaves out the devices that cannot fire in any of the windows. That takes one query, however many they are. */
+  async #withoutHarmless(run: LateRun, wanted: ReadonlyMap<string, Windows>): Promise<ReadonlyMap<string, Windows>> {
+    const { statement } = this.#rule;
+    const when = boundingCondition(statement.when);
+    if (when === undefined || wanted.size === 0) return wanted;
+    const first = Array.from(wanted.values(), (windows) => windows.first).reduce(earlier);
+    const at = Array.from(wanted.values(), (windows) => windows.last).reduce(later);
+    const paths = wanted.size <= MAX_LISTED_DEVICES ? Array.from(wanted.keys(), pathOf) : statement.paths;
+    const rule = this.#rule.with({ paths, when, until: undefined, overTicks: at - first + statement.overTicks });
+    const options = { ...run, at, firing: new Set<string>(), maxFired: MAX_SUSPECTS, ignoresSilence: true };
+    const { fired, overflow } = await evaluate(this.#parts, rule, options);
+    if (overflow > 0) return wanted;
+    const suspects = new Set(fired.map(({ key }) => key));
+    return new Map(wanted.entries().filter(([device]) => suspects.has(device) || run.firing.has(device)));
   }
 
   /** Adds to `changes`, which remain valid if a later query fails. `current` has the verdicts of the regular run. */
-  async evaluate(run: RuleRun, firing: ReadonlySet<string>, current: Verdicts, changes: LateChanges): Promise<void> {
-    if (!this.#isSupported) return;
-    const { clock, precision } = this.#options;
-    const { everyTicks, overTicks } = this.#rule.statement;
-    this.#stopAtMs = clock.monotonicMs() + Math.min(MAX_WORK_MS, msOfTicks(everyTicks, precision) / 4);
-    for (const { key } of current.resolved) this.#markResolved(key, run.at);
-    for (const key of current.removed) this.#markResolved(key, run.at);
+  async evaluate(run: LateRun, current: Verdicts, changes: LateChanges): Promise<void> {
+    const stopAtMs = endOfLateWork(this.#options, this.#rule);
+    const ended = new Set([...current.resolved.map(({ key }) => key), ...current.removed]);
     this.unfinished.clear();
-    for (const [device, { first, last }] of this.#queue) {
-      if (!firing.has(device)) this.unfinished.set(device, { first, last });
-      // Only the newest window can resolve an instance, and only if the regular run has no points.
-      else if (last - everyTicks < run.at - overTicks) this.unfinished.set(device, { first: last, last });
-    }
+    for (const [device, windows] of this.#queue) if (!ended.has(device)) this.unfinished.set(device, windows);
     this.#firedOnTime = new Set(current.fired.map(({ key }) => key));
-    for (const key of this.#firedOnTime) this.#markFired(key, run.at);
-    await this.#evaluateUnfinished(run, firing, changes);
-  }
-
-  /** A device has sent points that the regular runs see, so an earlier window must not resolve it. */
-  dropSuperseded(newestOf: (device: string) => bigint | undefined, firing: ReadonlySet<string>, at: bigint): void {
-    const start = at - this.#rule.statement.overTicks;
-    for (const device of this.#queue.keys())
-      if (firing.has(device) && (newestOf(device) ?? at) > start) this.#queue.delete(device);
+    for (const key of this.#firedOnTime) this.#markFired(run, key, run.at);
+    await this.#keepNewestWindows(run);
+    let skippedAt = run.at;
+    // The newest windows come first, because they matter most if the time runs out.
+    for (let count = 0; count < MAX_WINDOWS && this.unfinished.size > 0; count++) {
+      if (this.#options.clock.monotonicMs() > stopAtMs) return;
+      const at = Array.from(this.unfinished.values(), ({ last }) => last).reduce(later);
+      await this.#evaluateWindow(run, at, changes);
+      if (at > skippedAt - this.#rule.statement.overTicks) continue;
+      skippedAt = at;
+      await this.#skipEmptyWindows(run, at);
+    }
   }
 
   /** A device that has fired late stays queued, because its newest window may resolve it in the next run. */
@@ -164,37 +202,59 @@ export class LateWindows {
       if (!fired.has(device) || this.#firedOnTime.has(device)) this.#queue.delete(device);
   }
 
-  /** Goes back in time, because the newest windows matter most if the time runs out. */
-  async #evaluateUnfinished(run: RuleRun, firing: ReadonlySet<string>, changes: LateChanges): Promise<void> {
-    const { unfinished } = this;
-    const { statement } = this.#rule;
-    let skippedAt = run.at;
-    for (let count = 0; count < MAX_WINDOWS && unfinished.size > 0; count++) {
-      if (this.#options.clock.monotonicMs() > this.#stopAtMs) return;
-      const at = Array.from(unfinished.values(), ({ last }) => last).reduce(later);
-      const devices = [...unfinished.keys()].filter((device) => unfinished.get(device)?.last === at);
-      const rule = new Rule({ ...statement, paths: devices.map(pathOf) }, run.request.sql);
-      const options = { ...run, at, firing, maxFired: devices.length, ignoresSilence: true };
-      const { fired, resolved } = await evaluate(this.#parts, rule, options);
-      for (const instance of fired) changes.fired.set(instance.key, this.#annotated(instance, at));
-      changes.resolved.push(...resolved.map((instance) => this.#annotated(instance, at)));
-      for (const { key } of fired) this.#markFired(key, at);
-      for (const { key } of resolved) this.#markResolved(key, at);
-      for (const device of devices) this.#continueAt(device, at - statement.everyTicks);
-      if (unfinished.size > 0 && at <= skippedAt - statement.overTicks) {
-        skippedAt = at;
-        await this.#skipEmptyWindows(run, at);
-      }
+  /** Only its newest window can resolve a firing device, and only if the regular run has no points. */
+  async #keepNewestWindows(run: LateRun): Promise<void> {
+    const devices = [...this.unfinished.keys()].filter((device) => run.firing.has(device));
+    const newest = await this.#newestTimes(run, devices, run.at);
+    for (const device of devices) {
+      const time = newest.get(device) ?? run.at;
+      const window = this.#schedule.after(later(time, run.past.firedAt(device)) - 1n);
+      if (time > run.at - this.#rule.statement.overTicks || window >= run.at) this.unfinished.delete(device);
+      else this.unfinished.set(device, { first: window, last: window });
     }
   }
 
+  async #evaluateWindow(run: LateRun, at: bigint, changes: LateChanges): Promise<void> {
+    const { precision } = this.#options;
+    const due = [...this.unfinished.keys()].filter((device) => this.unfinished.get(device)?.last === at);
+    for (const [overTicks, devices] of Map.groupBy(due, (device) => this.#unpausedLength(run, device, at))) {
+      if (overTicks === 0n) continue;
+      const rule = this.#rule.with({ paths: devices.map(pathOf), overTicks });
+      const options = { ...run, at, maxFired: devices.length, ignoresSilence: true };
+      const { fired, resolved } = await evaluate(this.#parts, rule, options);
+      for (const instance of fired) changes.fired.set(instance.key, inLateWindow(instance, at, precision));
+      changes.resolved.push(...resolved.map((instance) => inLateWindow(instance, at, precision)));
+      for (const { key } of fired) this.#markFired(run, key, at);
+    }
+    for (const device of due) {
+      const pause = run.past.endedPauses(device).find((one) => isDuring(one, String(at)));
+      this.#continueAt(device, this.#schedule.upTo(BigInt(pause?.from ?? at) - 1n));
+    }
+  }
+
+  /** Returns the length of the part of a window that can fire: the points of a pause that has ended cannot. */
+  #unpausedLength({ firing, past }: LateRun, device: string, at: bigint): bigint {
+    let length = this.#rule.statement.overTicks;
+    if (firing.has(device)) return length;
+    for (const { from, until } of past.endedPauses(device))
+      if (BigInt(from) <= at) length = earlier(length, later(0n, at - BigInt(until) + 1n));
+    return length;
+  }
+
   async #skipEmptyWindows(run: RuleRun, upTo: bigint): Promise<void> {
-    const rule = this.#rule;
-    const filter = { upTo, devices: [...this.unfinished.keys()] };
-    await withRuleQuery(this.#parts, rule, run, (query) =>
-      forEachNewest(query, newestSelects(rule)[0] as SelectStatement, filter, (device, time) =>
-        this.#continueAt(device, this.#schedule.upTo(time + rule.statement.overTicks - 1n)),
-      ),
+    const devices = [...this.unfinished.keys()];
+    const newest = await this.#newestTimes(run, devices, upTo);
+    for (const device of devices) {
+      const time = newest.get(device);
+      if (time === undefined) this.unfinished.delete(device);
+      else this.#continueAt(device, this.#schedule.upTo(time + this.#rule.statement.overTicks - 1n));
+    }
+  }
+
+  async #newestTimes(run: RuleRun, devices: readonly string[], upTo: bigint): Promise<ReadonlyMap<string, bigint>> {
+    if (devices.length === 0) return new Map();
+    return await withRuleQuery(this.#parts, this.#rule, run, (query) =>
+      newestTimes(query, this.#rule, { upTo, devices }),
     );
   }
 
@@ -205,30 +265,17 @@ export class LateWindows {
     else this.unfinished.set(device, { first: windows.first, last });
   }
 
-  #annotated(instance: Instance, at: bigint): Instance {
-    const values = { ...instance.values, late_window: formatTimestamp(at, this.#options.precision, "UTC") };
-    return { ...instance, values, lateWindow: at };
-  }
-
   /** A paused episode may never be sent, so the search continues in the windows before its pause. */
-  #markFired(device: string, at: bigint): void {
+  #markFired({ past }: LateRun, device: string, at: bigint): void {
     if (!this.unfinished.has(device)) return;
-    const pause = this.#pausesOf(device).find((candidate) => isDuring(candidate, String(at)));
+    const pause = past.currentPauses(device).find((candidate) => isDuring(candidate, String(at)));
     if (pause === undefined) this.unfinished.delete(device);
     else this.#continueAt(device, this.#schedule.upTo(BigInt(pause.from) - 1n));
   }
+}
 
-  #markResolved(device: string, at: bigint): void {
-    const queued = this.#queue.get(device);
-    // The window stays queued until the commit, which may fail.
-    if (queued?.last === at) this.#queue.set(device, { first: at, last: at });
-    else this.#queue.delete(device);
-    this.#resolvedAt.delete(device);
-    this.#resolvedAt.set(device, at);
-    for (const [oldest, time] of this.#resolvedAt) {
-      if (this.#resolvedAt.size <= MAX_RESOLVED) break;
-      this.#resolvedAt.delete(oldest);
-      this.#othersResolvedAt = later(this.#othersResolvedAt, time);
-    }
-  }
+/** A run can see a batch before the check does. If it starts a paused episode, no earlier window can fire anymore. */
+function isHiddenByPause(past: PastEpisodes, device: string, window: bigint): boolean {
+  const pauses = [...past.currentPauses(device), ...past.endedPauses(device)];
+  return past.isFiringPaused(device) && pauses.some(({ from }) => window < BigInt(from));
 }

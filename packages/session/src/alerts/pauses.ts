@@ -1,6 +1,6 @@
 /* PAUSE ALERT and RESUME ALERT. The caller has checked that the user may manage the rule. */
 import { type AlertPause, firingOf, isOwnInstance, type StoredRule } from "@ringtide/cluster";
-import { counted, type RequestId, RingtideError, ticksOf } from "@ringtide/common";
+import { counted, type RequestId, RingtideError, supports, ticksOf } from "@ringtide/common";
 import { closestName, type Note, plainNote, warningNote } from "@ringtide/query";
 import { fixTime, formatTimestamp } from "@ringtide/sql";
 import type { StatementOf } from "../access/needs.ts";
@@ -71,8 +71,14 @@ export class Pauses {
   async resume(statement: StatementOf<"resumeAlert">, call: PauseRequest): Promise<AlertOutcome> {
     const { name, created } = call.stored.order;
     const instance = statement.instance === undefined ? undefined : await this.#findInstance(statement.instance, call);
-    const command = { kind: "resumeAlert", name, created, ...(instance && { key: instance.key }) } as const;
-    const { affected } = await this.#options.cluster.coordinator.writeMeta(call.id, command);
+    const { metaState, time, coordinator } = this.#options.cluster;
+    const { affected } = await coordinator.writeMeta(call.id, {
+      kind: "resumeAlert",
+      name,
+      created,
+      ...(instance && { key: instance.key }),
+      ...(supports(metaState, "alertChanges") && { at: String(time.nowTicks()) }),
+    });
     if (instance !== undefined && call.stored.alert.pauses?.some((pause) => pause.instance === undefined))
       return { affected, notes: [warningNote("the whole alert is still paused: resume it without INSTANCE")] };
     const subject = instance?.text ?? `alert ${name}`;
@@ -93,7 +99,7 @@ export class Pauses {
     ];
     let found = known.find((instance) => instance.text === text);
     if (found !== undefined) return found;
-    const { rule } = this.#parts.rules.of(order);
+    const rule = this.#parts.rules.watching(order);
     if (rule instanceof RingtideError) throw rule;
     const candidates = new Set<string>();
     await evaluate(this.#parts, rule, {

@@ -1,4 +1,5 @@
 import {
+  type Episode,
   FAILING_INSTANCE,
   firingOf,
   InstanceBudget,
@@ -17,25 +18,31 @@ import type { RunTimes } from "../continuous/schedule.ts";
 import { expiredBefore, shortestTtl } from "../continuous/source-ttl.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import { BlindSpotChecks, type WatermarkUsage } from "./blind-spots.ts";
+import { BlindSpotChecks } from "./blind-spots.ts";
 import { changesOfFailure, changesOfRun, overflowOf } from "./changes.ts";
 import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
-import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
-import type { WatchedRule } from "./late-windows.ts";
+import { type Evaluation, type EvaluationParts, evaluate, type RuleRun, withRuleQuery } from "./evaluate.ts";
+import type { LateRun } from "./late-windows.ts";
+import { movedDevices } from "./moved-devices.ts";
+import { PastEpisodes } from "./past-episodes.ts";
 import { PauseExpiry } from "./pause-expiry.ts";
 import { applyFor, type PendingOutcome } from "./pending.ts";
+import { nextChange } from "./quiet-runs.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
 
 export interface AlertParts extends EvaluationParts {
   readonly runner: Runner;
   readonly rules: StoredRules;
-  readonly watermarks: WatermarkUsage;
 }
 
 const CATCH_UP_MS = 3_600_000;
 /** If an outage pauses the runs for longer than EVERY plus this, the sensors may have been unable to write. */
 const OUTAGE_MS = 60_000;
+/** A rule that is further behind than EVERY plus this evaluates the present before it catches up. */
+const PRESENT_FIRST_MS = 60_000;
+/** Looking for runs to skip costs as much as a few runs. */
+const MIN_SKIPPED_RUNS = 8n;
 const FAILED_RUNS_TO_FIRE = 3;
 /** Retries count as one failed run per EVERY, or per this time if it is shorter. */
 const FAILED_RUN_MS = 60_000;
@@ -60,6 +67,12 @@ export class RuleRuns implements Job {
   #catchUpEnd = 0n;
   /** The stored `changedAt` that the progress already reflects. */
   #seenChange: string | undefined;
+  /** The latest run that was made ahead of those that are catching up. */
+  #presentRun: bigint | undefined;
+  /** False from such a run until the next one in order. */
+  #mayRunPresent = true;
+  /** Recent runs had points, so the runs before this time do not look for others to skip. */
+  #skipsFrom = 0n;
   #blindSpots: BlindSpotChecks | undefined;
   #failedRuns = 0;
   #failedPeriod: bigint | undefined;
@@ -106,6 +119,7 @@ export class RuleRuns implements Job {
     try {
       const rule = this.#requireRule();
       this.#notePause(rule, now);
+      if (this.#needsPresentRun(rule, alert, now)) return await this.#evaluatePresent(rule, alert, now);
       const at = this.#nextRun(rule, alert, now);
       if (at <= now) await this.#evaluate(rule, alert, at, now);
     } catch (error) {
@@ -127,8 +141,8 @@ export class RuleRuns implements Job {
   }
 
   #requireRule(): Rule {
-    const { rule } = this.#parsed;
     const { query, order } = this.#assignment;
+    const rule = this.#parts.rules.watching(order);
     if (rule instanceof RingtideError) throw rule;
     if (this.#options.cluster.metaState.alertRules.some((stored) => stored.place === query.place && stored.isOrphan))
       throw new RingtideError(
@@ -185,27 +199,74 @@ export class RuleRuns implements Job {
     return this.schedule.after(expired === undefined ? hourAgo : later(hourAgo, expired + overTicks));
   }
 
-  async #evaluate(rule: Rule, alert: StoredAlert, due: bigint, now: bigint): Promise<void> {
+  /** FOR needs its runs in order. At least one run catches up between two such runs, however slow they are. */
+  #needsPresentRun({ statement, isOnlySilence }: Rule, { changedAt }: StoredAlert, now: bigint): boolean {
+    const { everyTicks, forTicks = 0n } = statement;
+    if (forTicks > 0n || isOnlySilence) return false;
+    const next = later(this.#assignment.next ?? this.schedule.first, BigInt(changedAt ?? 0));
+    const isFarBehind = now - next > everyTicks + this.#ticks(PRESENT_FIRST_MS);
+    return isFarBehind && this.#mayRunPresent && this.#presentRun !== this.schedule.upTo(now);
+  }
+
+  /** Fires what is wrong now. The runs that catch up leave those instances alone until they reach this time. */
+  async #evaluatePresent(rule: Rule, alert: StoredAlert, now: bigint): Promise<void> {
     const { metaState } = this.#options.cluster;
+    const { query, order } = this.#assignment;
+    const at = this.schedule.upTo(now);
+    const firing = firingOf(alert);
+    const run = this.#runAt(at);
+    // If it fails because of the present points, the runs that catch up must still be made.
+    this.#mayRunPresent = false;
+    const verdicts = await evaluate(this.#parts, rule, {
+      ...run,
+      firing: new Set(firing.keys()),
+      ignored: await this.#movedDevices(rule, run),
+      maxFired: MAX_RULE_INSTANCES - firing.size,
+      ignoresSilence: true,
+    });
+    const budget = new InstanceBudget(metaState.alertOf(query) ?? alert, order.user, metaState.alertRules);
+    const { fired } = changesOfRun(verdicts, { at, now, firing, budget, omitsSilent: true });
+    const changes = { fired: fired.filter(({ key }) => !isOwnInstance(key)), resolved: [] };
+    if (await this.#commit(alert, changes)) this.#presentRun = at;
+  }
+
+  #runAt(at: bigint): RuleRun {
+    return { ...creatorOf(this.#options, this.#assignment, { dialect: DIALECTS.ringtide }), at };
+  }
+
+  async #movedDevices(rule: Rule, run: RuleRun): Promise<ReadonlySet<string>> {
+    if (rule === this.#parts.rules.of(this.#assignment.order).rule) return new Set();
+    return await movedDevices(this.#options.cluster.metaState, this.#parts, rule, run);
+  }
+
+  async #evaluate(rule: Rule, alert: StoredAlert, due: bigint, now: bigint): Promise<void> {
+    const { cluster } = this.#options;
+    const { metaState } = cluster;
     const assignment = this.#assignment;
     const firing = firingOf(alert);
-    const keys = new Set(firing.keys().filter((key) => !isOwnInstance(key)));
     const pending = new Set(alert.pending?.map(({ key }) => key).filter((key) => !isOwnInstance(key)));
-    const creator = creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide });
-    const blindSpots = this.#blindSpotChecks(rule, alert);
-    await blindSpots.check({ ...creator, at: due });
+    const past = new PastEpisodes(cluster, assignment.order.name, alert, due + rule.statement.everyTicks);
+    const lateRunAt = (time: bigint): LateRun => {
+      // An episode may also start in the future because the clocks were set back, and must then be able to resolve.
+      const isAhead = ({ startsAt }: Episode): boolean => BigInt(startsAt) > time && BigInt(startsAt) <= now;
+      const current = firing.values().filter((episode) => !isOwnInstance(episode.key) && !isAhead(episode));
+      return { ...this.#runAt(time), past, firing: new Set(current.map(({ key }) => key)) };
+    };
+    const blindSpots = this.#blindSpotChecks(rule);
+    await blindSpots.check(lateRunAt(due));
     // The points of the oldest windows may have expired during the check, which would look like silence.
     const at = this.#skipOldRuns(rule, due, this.schedule.upTo(now));
     const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
-    const run = { ...creator, at };
+    const run = lateRunAt(at);
     const onTime = await evaluate(this.#parts, rule, {
       ...run,
-      firing: keys,
       pending,
-      maxFired: MAX_RULE_INSTANCES - keys.size - pending.size,
+      ignored: await this.#movedDevices(rule, run),
+      maxFired: MAX_RULE_INSTANCES - run.firing.size - pending.size,
       ignoresSilence,
     });
-    const verdicts = await blindSpots.withLateWindows(run, keys, onTime);
+    const all = await blindSpots.withPastWindows(run, onTime);
+    const verdicts = { ...all, fired: all.fired.filter(({ key }) => !firing.has(key)) };
     // Deliveries may have freed space meanwhile.
     const current = metaState.alertOf(assignment.query) ?? alert;
     const budget = new InstanceBudget(current, assignment.order.user, metaState.alertRules);
@@ -220,25 +281,37 @@ export class RuleRuns implements Job {
       assignment.notBeforeMs = this.#options.clock.monotonicMs() + LOOK_EVERY_MS;
       return;
     }
-    blindSpots.committed(changes.fired);
     blindSpots.addSparse(afterFor.expired, at);
+    blindSpots.committed(changes.fired);
+    this.#mayRunPresent = true;
     this.#ranAt = now;
     this.#failedRuns = 0;
     assignment.done(at, this.schedule, {
       output: { points: 0, targets: verdicts.matched },
       omission: this.#omissionOf(verdicts, afterFor.notes, at),
     });
+    // An instance that a past window has fired resolves in the next run, and a pending one is stored only now.
+    const hasChanged = changes.fired.length + changes.resolved.length > 0 || changes.pending !== undefined;
+    if (!hasChanged) await this.#skipQuietRuns(rule, run, current);
   }
 
-  #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks {
-    const { metaState } = this.#options.cluster;
-    const watched: WatchedRule = {
-      rule,
-      schedule: this.schedule,
-      changedAt: BigInt(changedAt ?? 0),
-      stored: () => metaState.alertOf(this.#assignment.query),
-    };
-    this.#blindSpots ??= new BlindSpotChecks(this.#options, this.#parts, this.#assignment, watched);
+  /** Counts the runs as done that would have the same outcome as this one, except for the latest. */
+  async #skipQuietRuns(rule: Rule, run: RuleRun, { pending = [] }: StoredAlert): Promise<void> {
+    const { schedule } = this;
+    const { at } = run;
+    const minTicks = MIN_SKIPPED_RUNS * rule.statement.everyTicks;
+    if (at < this.#skipsFrom && this.#skipsFrom <= at + minTicks) return;
+    if (this.#catchUpEnd - at <= minTicks) return;
+    const range = { at, upTo: this.#catchUpEnd };
+    const change = await withRuleQuery(this.#parts, rule, run, (query) => nextChange(query, rule, pending, range));
+    const lastQuiet = schedule.upTo(change - 1n);
+    if (lastQuiet > at) this.#assignment.done(lastQuiet, schedule);
+    else this.#skipsFrom = at + minTicks;
+  }
+
+  #blindSpotChecks(rule: Rule): BlindSpotChecks {
+    if (this.#blindSpots?.rule !== rule)
+      this.#blindSpots = new BlindSpotChecks(this.#options, this.#parts, this.#assignment, rule, this.schedule);
     return this.#blindSpots;
   }
 

@@ -1,10 +1,13 @@
-import type { ContinuousDefinition } from "@ringtide/cluster";
+import type { ClusterApi, ContinuousDefinition } from "@ringtide/cluster";
 import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from "@ringtide/common";
 import { parseStored } from "@ringtide/sql";
+import { followedPaths } from "../access/followed-paths.ts";
+import type { Guard } from "../access/guard.ts";
+import { textsOf } from "../access/needs.ts";
 import type { RunTimes } from "../continuous/schedule.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import { upgradedDefinition } from "../stored-texts.ts";
-import { Rule } from "./definition.ts";
+import { pathOf, Rule } from "./definition.ts";
 
 export interface ParsedRule {
   /** An error if this node cannot parse the rule, for example because it lacks the time zone. */
@@ -18,11 +21,35 @@ const FALLBACK_EVERY_MS = 60_000;
 
 /** Parses the text of each stored rule once. */
 export class StoredRules {
+  readonly #cluster: ClusterApi;
+  readonly #guard: Guard;
   readonly #precision: Precision;
   readonly #parsed = new WeakMap<ContinuousDefinition, ParsedRule>();
+  /** By the rule as it is written. `paths` are those that it follows. */
+  readonly #following = new WeakMap<Rule, { readonly paths: string; readonly rule: Rule }>();
 
-  constructor(precision: Precision) {
+  constructor(cluster: ClusterApi, guard: Guard, precision: Precision) {
+    this.#guard = guard;
+    this.#cluster = cluster;
     this.#precision = precision;
+  }
+
+  /** Returns the rule as it runs. It stays the same object until a default policy or a privilege changes its paths. */
+  watching(order: ContinuousDefinition): Rule | RingtideError {
+    const { rule } = this.of(order);
+    return rule instanceof RingtideError ? rule : this.withDefaultPolicies(rule, order.user);
+  }
+
+  /** Adds the paths in default retention policies that the rule follows if this user owns it. */
+  withDefaultPolicies(rule: Rule, user: string): Rule {
+    const added = followedPaths(this.#cluster.metaState, this.#guard, user, textsOf(rule.statement.paths));
+    if (added.length === 0) return rule;
+    let following = this.#following.get(rule);
+    if (following?.paths !== added.join()) {
+      following = { paths: added.join(), rule: rule.with({ paths: [...rule.statement.paths, ...added.map(pathOf)] }) };
+      this.#following.set(rule, following);
+    }
+    return following.rule;
   }
 
   of(order: ContinuousDefinition): ParsedRule {

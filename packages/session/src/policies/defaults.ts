@@ -23,7 +23,7 @@ const MAX_LISTED = 20;
 
 /** What to do about each kind of object that omits a default policy. */
 export const OMISSION_ADVICE = {
-  alert: "create the alert again, with the path of the default policy",
+  alert: "grant its owner READ_TIMESERIES on the default policy, or create the alert again with that path",
   "continuous query": "create the query again, with the default policy as its source",
   export: "create another export for the default policy",
   grant: "grant the privileges on the default policy too, if they should apply there",

@@ -12,8 +12,9 @@ import {
 } from "@ringtide/common";
 import { plainNote } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
+import { followedPaths } from "../access/followed-paths.ts";
 import type { Guard } from "../access/guard.ts";
-import { lists, type Need } from "../access/needs.ts";
+import { lists, type Need, textsOf } from "../access/needs.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { type StatementRequest, type StatementResult, withNotes } from "../requests.ts";
 import { hasSeries } from "../templates/search.ts";
@@ -106,9 +107,15 @@ export async function executeWithPolicies(
   const notes: string[] = [];
   let statement: Statement = written;
   let request = writtenRequest;
+  const followed =
+    written.kind === "createAlert"
+      ? followedPaths(context.options.cluster.metaState, context.guard, context.user, textsOf(written.paths))
+      : [];
+  const stillOmitted = omittedPolicies([...patterns, ...followed], map).flatMap(({ omitted }) => omitted);
   for (const omission of omittedPolicies(patterns, map)) {
     const alias = await aliasFor(written, patterns, omission, context);
-    const rest = namedPart(omission, alias, context);
+    const omitted = omission.omitted.filter((path) => stillOmitted.includes(path));
+    const rest = namedPart({ ...omission, omitted }, alias, context);
     const aliased = map.get(policyOfPath(omission.path).database)?.aliased;
     const isNamed = rest.omitted.some((path) => namesAll || path === rest.omittedDefault || path === aliased);
     // FLUSH only checks its paths, and then flushes everything.

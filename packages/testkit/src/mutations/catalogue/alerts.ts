@@ -109,8 +109,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "late-points-unnoticed",
     file: BLIND_SPOTS,
-    pattern: "onLate: (points) => this.#addLate(points, at, now),",
-    replacement: "onLate: () => undefined,",
+    pattern: "const missed = await this.#windows.add(run, batches);",
+    replacement: "const missed = new Set<string>();",
     what: "points that arrive after their windows are neither evaluated nor reported",
   },
   {
@@ -121,11 +121,32 @@ const ALL: readonly Mutation[] = [
     what: "a device whose clock is ahead is not reported",
   },
   {
-    name: "sparse-sender-called-late",
-    file: "packages/session/src/alerts/watermarks.ts",
-    pattern: "if (newest <= closedUpTo) onLate(",
-    replacement: "if (after !== undefined) onLate(",
-    what: "a device that sends rarely, but on time, is reported as late",
+    name: "punctual-sender-called-late",
+    file: "packages/session/src/alerts/late-points.ts",
+    pattern: "isExact && (from <= closedBefore || isBatch)",
+    replacement: "true",
+    what: "coarse changes, or those of several runs, make a punctual device look late",
+  },
+  {
+    name: "failover-loses-late-points",
+    file: BLIND_SPOTS,
+    pattern: "this.#checkpoint = savedCheckpoint(saved);",
+    replacement: "",
+    what: "a node that takes over a rule ignores the late points that have arrived meanwhile",
+  },
+  {
+    name: "late-episode-repeated",
+    file: "packages/session/src/alerts/past-episodes.ts",
+    pattern: "return this.#ends.get(key) ?? this.#evictedUntil;",
+    replacement: "return 0n;",
+    what: "late points make an episode fire again that has already resolved",
+  },
+  {
+    name: "ended-pause-forgotten",
+    file: STORED,
+    pattern: "if (removed.length === 0) return after;",
+    replacement: "return after;",
+    what: "a reading from within a pause is sent if it arrives after that has ended",
   },
   {
     name: "sparse-sender-unnoticed",

@@ -48,13 +48,23 @@ export async function randomFaults(
   const toMs = fromMs + FAULTS_MS;
   const model = new PlantModel(random, fromMs, toMs);
   const operator = new Operator(site, [...model.points.keys()]);
-  const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS);
+  // The spike has left its rule's window, and the backlog has arrived, before another node takes over.
+  const spikeFailover = { rule: "hot", event: "spike", atMs: model.spikeMs - random.between(0, 1000) };
+  const gapMs = FAILOVER_MS + 1000;
+  const backlogFailover = {
+    rule: FIELD_RULE.name,
+    event: "backlog",
+    atMs: model.spikeMs + (model.spikeMs - fromMs > FAULTS_MS - 2 * gapMs ? -gapMs : gapMs),
+  };
+  const backlogMs = backlogFailover.atMs + random.below(5000) - 1000;
+  const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS, backlogMs);
   const createdMs = site.wallMs;
   await createPlant(site, model, [...RULES, operator.original, FIELD_RULE, SPARSE_RULE]);
   const pauseMs = fromMs + random.below(FAULTS_MS);
+  const untilMs = pauseMs + FIELD_PAUSE_MS;
   const work = Promise.all([
+    pauseFieldRule(site, pauseMs, untilMs),
     operator.run(toMs),
-    pauseFieldRule(site, pauseMs, pauseMs + FIELD_PAUSE_MS),
     ...senders.map((sender) => send(site, sender)),
   ]);
   work.catch(() => undefined); // its errors are handled below
@@ -70,20 +80,14 @@ export async function randomFaults(
   site.failureChance = random.between(0.1, 0.5);
   nemesis.start();
 
-  // The spike has left the rule's window before another node takes over.
-  await cluster.run(model.spikeMs - random.between(0, 1000) - site.wallMs);
-  const killed = site.runnersOf("hot");
-  for (const node of killed) node.kill();
-  coverage.add("spike during a failover", killed.length);
-  await cluster.run(FAILOVER_MS);
-  for (const node of killed) if (node.state === "off" && !node.isRemoved) node.start();
-
-  await cluster.run(toMs - site.wallMs);
+  for (const failover of [spikeFailover, backlogFailover].sort((a, b) => a.atMs - b.atMs))
+    await failOver(site, failover);
+  await cluster.run(Math.max(0, toMs - site.wallMs));
   nemesis.stop();
   site.failureChance = 0;
   await settle(cluster);
-  await cluster.runFor(work, RECOVERY_LIMIT_MS);
-  const endMs = Math.max(site.wallMs + FIELD_RULE.overMs, pauseMs + FIELD_PAUSE_MS);
+  const [pausedMs] = await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  const endMs = Math.max(site.wallMs + FIELD_RULE.overMs, untilMs);
   await site.until("rules catch up", () => site.states().every(({ lastRun = 0n }) => lastRun >= endMs));
   await cluster.run(1000);
   await site.until("all changes are delivered", () => site.states().every(({ undelivered }) => undelivered === 0));
@@ -93,13 +97,30 @@ export async function randomFaults(
     await compareHistory(site, model, rule);
   }
   await checkManagedRule(site, model, operator);
-  await checkSenders(site, senders, { createdMs, pauseMs });
+  await checkSenders(site, senders, { createdMs, pauseMs, pausedMs, untilMs });
   await checkSparseSender(site, senders);
   await checkSilence(site, model);
   if (site.inbox.episodesOf("RingtideAlertFailing").some(({ endsAtMs }) => endsAtMs === undefined))
     throw new Violation("a rule that runs again says so", "RingtideAlertFailing is still firing");
   for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
   coverage.add("repeated message", site.inbox.repetitions);
+}
+
+interface Failover {
+  readonly rule: string;
+  /** What happens meanwhile. */
+  readonly event: string;
+  readonly atMs: number;
+}
+
+async function failOver(site: AlertSite, { rule, event, atMs }: Failover): Promise<void> {
+  const { cluster, coverage } = site;
+  await cluster.run(Math.max(0, atMs - site.wallMs));
+  const killed = site.runnersOf(rule);
+  for (const node of killed) node.kill();
+  coverage.add(`${event} during a failover`, killed.length);
+  await cluster.run(FAILOVER_MS);
+  for (const node of killed) if (node.state === "off" && !node.isRemoved) node.start();
 }
 
 /** Returns a check that no rule went back in time. To a receiver, that would only look like repeated messages. */

@@ -18,12 +18,17 @@ async function readReport(site: AlertSite, rule: string): Promise<BlindReport> {
   return { text: row?.["blind spots"] ?? "", checkedSinceMs: Date.parse(row?.["checked since"] ?? "") };
 }
 
-/** The rule was created no earlier than `createdMs`, and its pause began no earlier than `pauseMs`. */
-export async function checkSenders(
-  site: AlertSite,
-  senders: readonly Sender[],
-  { createdMs, pauseMs }: { readonly createdMs: number; readonly pauseMs: number },
-): Promise<void> {
+interface RuleTimes {
+  /** The rule was created no earlier. */
+  readonly createdMs: number;
+  /** Its pause began between these two times. */
+  readonly pauseMs: number;
+  readonly pausedMs: number;
+  readonly untilMs: number;
+}
+
+export async function checkSenders(site: AlertSite, senders: readonly Sender[], times: RuleTimes): Promise<void> {
+  const { createdMs, pauseMs, untilMs } = times;
   const history = await readHistory(site, RULE);
   checkDeliveries(site, RULE, history);
   const report = await readReport(site, RULE);
@@ -31,19 +36,37 @@ export async function checkSenders(
     const episodes = history.filter(({ device }) => device === sender.device);
     checkEpisodesAreTrue(site, sender, episodes);
     const unpaused = episodes.filter(({ delivery }) => delivery !== "paused");
+    checkEndedPause(sender, unpaused, times);
     for (const reading of sender.readings) {
       // No window of the rule has a reading that is this old, even if it arrives on time.
       if (reading.value !== HOT || reading.timeMs + OVER_MS <= createdMs) continue;
       const isBeforePause = reading.timeMs + OVER_MS <= pauseMs;
       const candidates = isBeforePause ? unpaused : episodes;
       if (isBeforePause && reading.sentMs > pauseMs) site.coverage.add("earlier reading sent after a pause began");
-      if (candidates.some((episode) => covers(episode, reading))) site.coverage.add("hot reading fired");
-      else checkMissedReading(site, sender, reading, candidates, report);
+      if (candidates.some((episode) => covers(episode, reading))) countFired(site, sender, reading);
+      else if (!isBeforePause && reading.timeMs < untilMs && !isOnTime(reading) && !isEarly(reading))
+        site.coverage.add("late reading from within a pause");
+      else checkMissedReading(site, sender.device, reading, candidates, report);
     }
     if (!sender.readings.every(isOnTime)) continue;
     if (report.text.includes(sender.device))
       throw new Violation("a punctual device is not called blind", `${sender.device}: ${report.text}`);
     site.coverage.add("punctual device not reported");
+  }
+}
+
+function countFired({ coverage }: AlertSite, { readings }: Sender, reading: Reading): void {
+  coverage.add("hot reading fired");
+  const isOutOfOrder = readings.some((other) => other.timeMs > reading.timeMs && other.acknowledgedMs < reading.sentMs);
+  if (isOutOfOrder && !isOnTime(reading)) coverage.add("out-of-order reading fired");
+}
+
+function checkEndedPause({ readings }: Sender, sent: readonly ListedEpisode[], { pausedMs, untilMs }: RuleTimes): void {
+  const unpaused = readings.filter(({ value, timeMs }) => value === HOT && (timeMs < pausedMs || timeMs >= untilMs));
+  for (const episode of sent) {
+    const isLate = episode.windowMs < episode.startsAtMs && episode.startsAtMs >= untilMs;
+    if (isLate && !unpaused.some((reading) => isInWindow(reading, episode.windowMs)))
+      throw new Violation("a late reading from within a pause is not sent", episodeText(episode));
   }
 }
 
@@ -97,19 +120,21 @@ function coversBatch({ startsAtMs, endsAtMs = Number.POSITIVE_INFINITY }: Listed
   return startsAtMs <= reading.acknowledgedMs + EVERY_MS && endsAtMs >= reading.timeMs;
 }
 
-/** True if the saved progress knew the device, and had passed the reading. Any later runner can then tell that it is late. */
-function wasSavedAsOverdue({ readings }: Sender, { timeMs, savedRunMs }: Reading): boolean {
-  return timeMs <= savedRunMs - OVER_MS && readings.some(({ acknowledgedMs }) => acknowledgedMs < savedRunMs);
+/**
+ * A rule without a saved run has no position to continue from. After a restart, changes may also be too coarse to tell
+ * a late reading from those that an episode has already covered.
+ */
+function mayBeUnknown({ timeMs, savedRunMs }: Reading, episodes: readonly ListedEpisode[]): boolean {
+  return savedRunMs === 0 || episodes.some(({ endsAtMs = Number.POSITIVE_INFINITY }) => endsAtMs > timeMs);
 }
 
 function checkMissedReading(
   { coverage }: AlertSite,
-  sender: Sender,
+  device: string,
   reading: Reading,
   episodes: readonly ListedEpisode[],
   report: BlindReport,
 ): void {
-  const { device } = sender;
   const details = JSON.stringify({ device, reading, episodes, report });
   if (isOnTime(reading)) throw new Violation("a hot reading that is on time fires", details);
   // A device that is listed as "evaluated late" tells the operator that nothing was missed.
@@ -120,7 +145,7 @@ function checkMissedReading(
   } else if (finding.endsWith("not fully evaluated")) coverage.add("late reading reported");
   else if (finding !== "" && episodes.some((episode) => coversBatch(episode, reading)))
     coverage.add("late reading in a batch that fired");
-  else if (reading.sentMs <= report.checkedSinceMs && !wasSavedAsOverdue(sender, reading))
+  else if (reading.sentMs <= report.checkedSinceMs && mayBeUnknown(reading, episodes))
     coverage.add("late reading before `checked since`");
   else throw new Violation("a hot reading fires, or its device is reported", details);
 }

@@ -44,20 +44,26 @@ interface Behavior {
   readonly uploadAt?: (takenMs: number) => number;
 }
 
-/** Returns five senders, because SHOW ALERTS names no more. Each uploads its last reading by `toMs`. */
-export function drawSenders(random: SeededRandom, fromMs: number, toMs: number): readonly Sender[] {
-  const onlineMs = random.between(fromMs + OFFLINE_MS, toMs);
+/**
+ * Returns five senders, because SHOW ALERTS names no more. Each uploads its last reading by `toMs`, and one its backlog
+ * at `backlogMs`.
+ */
+export function drawSenders(random: SeededRandom, fromMs: number, toMs: number, backlogMs: number): readonly Sender[] {
   const batchMs = random.between(9000, 14_000);
+  // Some gateways send their live readings first.
+  const onlineMs = backlogMs - random.pick([0, 0, 5000]);
   const behaviors: Readonly<Record<string, Behavior>> = {
     punctual: { stepMs: 2500, clockErrorMs: random.pick([-1000, 0, 3000]) },
     sparse: { stepMs: 7000 + random.below(8000) },
     early: { stepMs: 9000, clockErrorMs: TWO_HOURS_MS },
-    late: random.chance(0.5)
-      ? { stepMs: 4000, clockErrorMs: -random.pick([8000, 20_000, TWO_HOURS_MS]) }
-      : { stepMs: 2000, uploadAt: (takenMs) => toMs - Math.floor((toMs - takenMs) / batchMs) * batchMs },
+    late: random.pick<Behavior>([
+      { stepMs: 4000, clockErrorMs: -random.pick([8000, 20_000, TWO_HOURS_MS]) },
+      { stepMs: 2000, uploadAt: (takenMs) => toMs - Math.floor((toMs - takenMs) / batchMs) * batchMs },
+      { stepMs: 2000, uploadAt: (takenMs) => Math.min(toMs, takenMs + random.pick([0, 0, 7000, 15_000])) },
+    ]),
     interrupted: {
       stepMs: 2500,
-      uploadAt: (takenMs) => (takenMs > onlineMs - OFFLINE_MS ? Math.max(takenMs, onlineMs) : takenMs),
+      uploadAt: (takenMs) => (takenMs > onlineMs - OFFLINE_MS && takenMs < onlineMs ? backlogMs : takenMs),
     },
   };
   return Object.entries(behaviors).map(([name, { stepMs, clockErrorMs = 0, uploadAt }]) => {
@@ -75,8 +81,11 @@ export function drawSenders(random: SeededRandom, fromMs: number, toMs: number):
   });
 }
 
-/** Pauses the senders' rule while some of their earlier readings are still to come. It takes effect at `fromMs` or later. */
-export async function pauseFieldRule(site: AlertSite, fromMs: number, untilMs: number): Promise<void> {
+/**
+ * Pauses the senders' rule while some of their earlier readings are still to come. It takes effect between `fromMs` and
+ * the returned time.
+ */
+export async function pauseFieldRule(site: AlertSite, fromMs: number, untilMs: number): Promise<number> {
   const { session, process } = await site.cluster.connect();
   await sleep(process.clock, Math.max(0, fromMs - site.wallMs));
   await retried(process.clock, async () => {
@@ -87,6 +96,7 @@ export async function pauseFieldRule(site: AlertSite, fromMs: number, untilMs: n
       if (!hasCode(error, "SQL_SEMANTIC") || site.wallMs < untilMs) throw error;
     }
   });
+  return site.wallMs;
 }
 
 function savedRunMs({ cluster }: AlertSite): number {
@@ -98,10 +108,11 @@ function savedRunMs({ cluster }: AlertSite): number {
 /** Buffers the readings while the cluster is unavailable, so faults make any sender late. */
 export async function send(site: AlertSite, { device, readings }: Sender): Promise<void> {
   const { session, process } = await site.cluster.connect();
-  for (const [index, next] of readings.entries()) {
+  const queue = readings.toSorted((a, b) => a.dueMs - b.dueMs);
+  for (const [index, next] of queue.entries()) {
     if (Number.isFinite(next.sentMs)) continue;
     await sleep(process.clock, Math.max(0, next.dueMs - site.wallMs));
-    const batch = readings.slice(index).filter(({ dueMs }) => dueMs <= Math.max(next.dueMs, site.wallMs));
+    const batch = queue.slice(index).filter(({ dueMs }) => dueMs <= Math.max(next.dueMs, site.wallMs));
     const rows = batch.map(({ timeMs, value }) => `(${timeMs}, ${value})`);
     for (const reading of batch) {
       reading.sentMs = site.wallMs;
