@@ -2,6 +2,7 @@ import { it } from "vitest";
 import { expectTestToCatch } from "./support/injected-bug.ts";
 
 const MODEL = "packages/engine/test/changes.model.test.ts";
+const CASES = "packages/cluster/test/nodes/changes.sim.test.ts";
 const NODES = "packages/cluster/test/nodes/changes.long.test.ts";
 
 it.each([
@@ -10,9 +11,9 @@ it.each([
   ["compacted-file-has-its-oldest-version", MODEL, "no marks"],
   ["horizon-has-no-version", MODEL, "a large ring"],
   ["dropped-deletions-leave-no-gap", "packages/engine/test/changes.test.ts", "no longer retained"],
-  ["part-inherits-a-later-position", NODES, "a large ring"],
+  ["part-inherits-a-later-position", CASES, "each part of a split"],
   ["forced-quorum-is-no-fork", NODES, "a large ring"],
-  ["expiry-ignores-unread-rows", "packages/cluster/test/nodes/changes.sim.test.ts", "a reader has not seen"],
+  ["expiry-ignores-unread-rows", CASES, "a reader has not seen"],
 ])("the tests of changes find the injected bug %s", async (name, file, test) => {
   await expectTestToCatch(name, file, test);
 });

@@ -4,7 +4,7 @@ import { type ChangeReader, logPositionIn } from "../base/position.ts";
 import type { LeaderLog } from "./log-watch.ts";
 
 export interface AwaitedReadersParts {
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, "monotonicMs">;
   readonly storage: () => ReplicaStorage;
   readonly readers: () => readonly ChangeReader[];
   readonly slots: () => readonly SlotRun[];

@@ -1,6 +1,13 @@
-import { type ChangeReader, type ClusterNode, type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import {
+  type ChangeReader,
+  type ClusterNode,
+  type ClusterOptions,
+  NEWEST_CLUSTER_VERSION,
+  type Position,
+} from "@ringtide/cluster";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { AwaitedReaders } from "../../src/data/awaited-readers.ts";
 import { ALL_SERIES, deletePoints, readPoints, within, writePoints } from "../support/changes.ts";
 import { FAST_ELECTIONS, GROUP, newRequest } from "../support/nodes.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
@@ -41,6 +48,25 @@ it("reports the changes of all groups through any node, and stays exact after a 
     const next = await changes.since({ position: found.position, patterns: ALL_SERIES }, within(nodes));
     expect(next).toMatchObject({ devices: [], deletions: [], gaps: [] });
     expect(await changes.horizons(ALL_SERIES, within(nodes))).toEqual([]);
+  }));
+
+it("follows each part of a split from its own position", () =>
+  simulate(async (nodes) => {
+    const one = await form(nodes, 1);
+    const { changes, coordinator, data, metaState } = one.cluster;
+    const beforeSplit = await changes.now(within(nodes));
+    await coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 });
+    await nodes.until("the group has split", () => metaState.table.groups.length === 2);
+    const devices = Array.from({ length: 20 }, (_, i) => `root.db.d${i}`);
+    const inParent = devices.find((device) => data.placeOf(device).group === GROUP) as string;
+    const inPart = devices.find((device) => data.placeOf(device).group !== GROUP) as string;
+    for (let time = 0n; time < 10n; time++) await writePoints(one, [[inParent, time]]);
+    const afterSplit = await changes.now(within(nodes));
+    await writePoints(one, [[inPart, 1n]]);
+    const devicesSince = async (position: Position) =>
+      (await changes.since({ position, patterns: ALL_SERIES }, within(nodes))).devices.map(({ device }) => device);
+    expect(await devicesSince(beforeSplit)).toEqual([inParent, inPart]);
+    expect(await devicesSince(afterSplit)).toEqual([inPart]);
   }));
 
 it("sends changes and horizons that exceed a page", () =>
@@ -130,6 +156,32 @@ it("lets expiry wait for the windows that a reader has not computed", () =>
     expect(await readPoints(nodes, one, B)).toHaveLength(1);
     readers[0] = { name: "reader", prefixes: ["root.other"], position: undefined, needsFrom: MIN_TIME };
     await nodes.poll("the second row has expired", async () => (await readPoints(nodes, one, B)).length === 0);
+  }));
+
+it("stops waiting for a reader that has not moved for 7 days, and waits again once it moves", () =>
+  simulate(async (nodes) => {
+    const one = await form(nodes, 1);
+    const first = await one.cluster.changes.now(within(nodes));
+    await writePoints(one, [[A, 1n]]);
+    const second = await one.cluster.changes.now(within(nodes));
+    await writePoints(one, [[A, 2n]]);
+    let uptimeMs = 0;
+    let reader: ChangeReader = { name: "reader", prefixes: ["root"], position: first, needsFrom: 5n };
+    const awaited = new AwaitedReaders({
+      clock: { monotonicMs: () => uptimeMs },
+      storage: () => nodes.replica(1).storage,
+      readers: () => [reader],
+      slots: () => [[0, 10_000]],
+    });
+    const stateAfter = (days: number) => {
+      uptimeMs = days * 86_400_000;
+      return [awaited.indexes().length, awaited.limit([{ path: "root.db", from: 100n }])[0]?.from];
+    };
+    expect(stateAfter(100)).toEqual([1, 5n]);
+    expect(stateAfter(106.9)).toEqual([1, 5n]);
+    expect(stateAfter(107)).toEqual([0, 100n]);
+    reader = { ...reader, position: second, needsFrom: 6n };
+    expect(stateAfter(108)).toEqual([1, 6n]);
   }));
 
 it("does not compact files across a saved position", () =>
