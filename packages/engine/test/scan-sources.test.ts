@@ -248,7 +248,7 @@ it("returns the devices that leave out values in one batch for each source", asy
 
 it("tells rows apart when a memtable has more layouts than it keeps the names of", async () => {
   const fleet = await openFleet();
-  for (const n of range(0, 1200)) fleet.write([n], ["root.sg.other"], [`other${n}`]);
+  for (const n of range(0, 1300)) fleet.write([n], ["root.sg.other"], [`other${n}`]);
   for (const time of range(60, 3))
     for (const [at, device] of DEVICES.entries()) {
       const names = [["a"], ["b"], ["b", "a"]];
@@ -266,15 +266,16 @@ it("does not take the buffered rows of a dropped series for those of a new one w
   await fleet.check();
 });
 
-it("skips buffered rows by their bounds, but never one that passes", async () => {
+it.each([0, 1300])("skips buffered rows by their bounds, but never one that passes (%i other layouts)", async (n) => {
   const fleet = await openFleet();
+  for (const other of range(0, n)) fleet.write([other], ["root.sg.other"], [`other${other}`]);
   const rowsFrom = async (least: number): Promise<number[]> => {
     const needsBlock: ScanRequest["needsBlock"] = (_, of) => Number(of(0)?.max ?? least) >= least;
     return (await fleet.read({ isUnordered: true, needsBlock })).flat().map(([, a]) => a as number);
   };
   for (const time of range(100, 900)) {
-    fleet.write([time]);
-    if (time % 25 !== 0) continue;
+    fleet.write([time], DEVICES, ["b", "a"]);
+    if (time % 50 !== 0) continue;
     const all = fleet.expected().flatMap((rows) => rows.map(([, a]) => a as number));
     const least = Math.max(...all);
     const found = await rowsFrom(least);

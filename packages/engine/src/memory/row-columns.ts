@@ -98,10 +98,11 @@ export class ListReader {
 
   read(series: number, type: DataType, allocate: typeof allocateValues): Column {
     const present = this.#findColumns(series);
-    if (!this.#hasType(type)) return this.#readWidened(type);
     const out = allocate(type, this.#places.length);
-    const values = hasBytes(out) ? this.#readTexts() : this.#readNumbers(type, out.values);
-    return { type, values, present } as Column;
+    if (hasBytes(out)) return { type: out.type, values: this.#readTexts(), present };
+    return this.#readNumbers(type, out.values)
+      ? ({ type, values: out.values, present } as Column)
+      : this.#readWidened(type);
   }
 
   /** Fills `#columns`, and returns the null map. */
@@ -121,15 +122,8 @@ export class ListReader {
     return present;
   }
 
-  #hasType(type: DataType): boolean {
-    for (let stretch = 0; stretch < this.#ends.length; stretch++) {
-      const column = this.#columns[stretch] as number;
-      if (column >= 0 && (this.#formats[stretch] as RowFormat).types[column] !== type) return false;
-    }
-    return true;
-  }
-
-  #readNumbers(type: DataType, out: FixedValues): FixedValues {
+  /** Returns false if a row has another type. */
+  #readNumbers(type: DataType, out: FixedValues): boolean {
     const places = this.#places;
     const ends = this.#ends;
     const target = new DataView(out.buffer, out.byteOffset, out.byteLength);
@@ -142,6 +136,12 @@ export class ListReader {
       const to = ends[stretch] as number;
       const page = this.#pages[stretch] as DataView;
       const format = this.#formats[stretch] as RowFormat;
+      if (format.types[number] !== type) return false;
+      // Rows that leave out values change their format each time, and its objects would miss the cache.
+      if (to === from + 1 && format.texts.length === 0) {
+        format.widen(number, type, page, bodyOf(places[from] as number, format), target, from * width);
+        continue;
+      }
       const column = format.columns[number] as ColumnFormat;
       const body = bodyOf(0, format);
       const isPlain = column.isNarrow && column.textsBefore === 0;
@@ -154,7 +154,7 @@ export class ListReader {
           format.widen(number, type, page, at + body + textBytesBefore(page, at, column), target, row * width);
         }
     }
-    return out;
+    return true;
   }
 
   /** Calls `visit` for each row that has the series, with the position of its value. */

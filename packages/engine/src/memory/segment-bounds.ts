@@ -1,9 +1,18 @@
 /* The least and greatest values in a segment of the log. They let a scan skip it like a pack. */
 
-import { allocateValues, type ColumnStatistics, computeStatistics, isBytesType, storedType } from "@ringtide/tsfile";
+import {
+  allocateValues,
+  type ColumnStatistics,
+  computeStatistics,
+  type DataType,
+  isBytesType,
+  type RowFormat,
+  storedType,
+  widensTo,
+} from "@ringtide/tsfile";
 import type { ScannedSeries } from "../scans.ts";
 import type { LoggedRows } from "./row-buffer.ts";
-import { ListReader } from "./row-columns.ts";
+import { ListReader, type RowList } from "./row-columns.ts";
 import type { Segment } from "./row-log.ts";
 import { formatNumberOf } from "./row-pages.ts";
 
@@ -11,7 +20,7 @@ import { formatNumberOf } from "./row-pages.ts";
 const ROWS_PER_MEASUREMENT = 256;
 
 /**
- * Returns the statistics of a measurement over all rows of a segment, whatever their devices, or undefined if they are
+ * Returns bounds for a measurement over all rows of a segment, whatever their devices, or undefined if they are
  * not known. They are computed on first use, and kept with the segment.
  */
 export function boundsIn(logged: LoggedRows, segment: Segment, series: ScannedSeries): ColumnStatistics | undefined {
@@ -24,29 +33,43 @@ export function boundsIn(logged: LoggedRows, segment: Segment, series: ScannedSe
   return segment.bounds?.get(key);
 }
 
-function computeBounds(
-  { pages, formats, layouts }: LoggedRows,
-  { page, address, places, rows }: Segment,
-  { measurement, type }: ScannedSeries,
-): ColumnStatistics | undefined {
-  const addresses = new Float64Array(rows);
-  const starts = new Int32Array(rows);
+function computeBounds(logged: LoggedRows, segment: Segment, series: ScannedSeries): ColumnStatistics | undefined {
+  const { pages, formats } = logged;
+  const { page, address, places, rows } = segment;
+  const addresses: number[] = [];
+  const starts: number[] = [];
   const columns: number[] = [];
-  const startOfFormat = new Map<number, number>();
+  const startsOfFormats = new Map<number, readonly number[]>();
   for (let row = 0; row < rows; row++) {
     const format = formatNumberOf(page, places[row] as number);
-    let start = startOfFormat.get(format);
-    if (start === undefined) {
-      const layout = layouts[format];
-      if (layout === undefined) return undefined;
-      const column = layout.measurements.indexOf(measurement);
-      if (column >= 0 && layout.types[column] !== type) return undefined;
-      start = columns.push(column) - 1;
-      startOfFormat.set(format, start);
+    let own = startsOfFormats.get(format);
+    if (own === undefined) {
+      own = columnsOf(logged, format, series)?.map((column) => columns.push(column) - 1);
+      if (own === undefined) return undefined;
+      startsOfFormats.set(format, own);
     }
-    addresses[row] = address + (places[row] as number);
-    starts[row] = start;
+    for (const start of own) {
+      addresses.push(address + (places[row] as number));
+      starts.push(start);
+    }
   }
-  const reader = new ListReader({ pages, formats, addresses, starts, columns, search: () => -1 }, allocateValues);
-  return computeStatistics(reader.read(0, storedType(type), allocateValues), undefined);
+  const list: RowList = {
+    pages,
+    formats,
+    addresses: new Float64Array(addresses),
+    starts: new Int32Array(starts),
+    columns,
+    search: () => -1,
+  };
+  const reader = new ListReader(list, allocateValues);
+  return computeStatistics(reader.read(0, storedType(series.type), allocateValues), undefined);
+}
+
+/** The columns of a format that may have the series. Undefined if one has a type from which it may have been widened. */
+function columnsOf(logged: LoggedRows, format: number, { measurement, type }: ScannedSeries): number[] | undefined {
+  const { types } = logged.formats[format] as RowFormat;
+  const names = logged.layouts[format]?.measurements;
+  const named = Array.from(types.keys()).filter((column) => names === undefined || names[column] === measurement);
+  if (named.some((column) => widensTo(types[column] as DataType, storedType(type)))) return undefined;
+  return named.filter((column) => types[column] === storedType(type));
 }
