@@ -44,7 +44,7 @@ it("the first start on directories of version f7d665ff doubts clocks that are a 
   expect(await rowCount(first)).toBe(0);
 });
 
-it("a continuous query of version f7d665ff leaves expired windows alone when the TTL grows after the upgrade", async () => {
+it("a continuous query of version f7d665ff counts the late rows that a longer TTL admits after the upgrade", async () => {
   const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
   const influx = new InfluxClient(`http://${node.http}`, "plant");
   const write = async (ageMs: number): Promise<void> => {
@@ -66,7 +66,7 @@ it("a continuous query of version f7d665ff leaves expired windows alone when the
   await influx.rows("ALTER RETENTION POLICY raw ON plant DURATION 9d");
   await write(3 * DAY_MS);
   await write(DAY_MS);
-  await expect.poll(results).toHaveLength(2);
+  await expect.poll(results).toHaveLength(3);
 });
 
 it("a console login of version f7d665ff survives boots in 1970 and ten years ahead", async () => {

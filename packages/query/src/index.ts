@@ -31,6 +31,7 @@ export {
   findNamedSeries,
   type NamedSeries,
 } from "./coordinator/named-series.ts";
+export { doublesOf } from "./functions/numbers.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export {
@@ -45,6 +46,7 @@ export {
   warningNote,
 } from "./note.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
+export { Margin } from "./operators/meters/margin.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";

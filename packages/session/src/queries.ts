@@ -325,7 +325,15 @@ export class Queries {
         return rows;
       };
       const { deadline, signal } = options;
-      const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
+      const showsExpired = asked.request.showsExpired === true;
+      const how = {
+        consistency: "strong",
+        deadline,
+        signal,
+        onServed: () => {},
+        visible: undefined,
+        showsExpired,
+      } as const;
       const check = () => {
         signal.throwIfAborted();
         turns.check();
@@ -337,7 +345,7 @@ export class Queries {
           options,
           check,
           askLeaders: (ask) => data.read(how, ask),
-          askVisible: (ask) => data.read({ ...how, visible: asked.watch.view }, ask),
+          askVisible: (ask) => data.read({ ...how, visible: viewOf(asked) }, ask),
         });
       } catch (error) {
         turns.finish(error);
@@ -411,8 +419,9 @@ export class Queries {
       const { signal } = abort;
       const traces = isTraced || (statement?.kind === "select" && statement.traces === true);
       const options = { ...this.#settingsFor(session), ...asked.series, now, deadline, signal, traces, progress };
-      const { check, view } = watch;
-      const how = { consistency, deadline, signal, onServed, query };
+      const { check } = watch;
+      const view = viewOf(asked);
+      const how = { consistency, deadline, signal, onServed, query, showsExpired: request.showsExpired === true };
       const open: BegunQuery["open"] = async (one, forms, within) => {
         rows = await this.#options.cluster.data.read(
           { ...how, visible: within === undefined ? view : narrowedView(view, within) },
@@ -504,6 +513,10 @@ export class Queries {
     const { changes } = session;
     if ((await this.#options.cluster.coordinator.catchUpMetaForWrite()) === "leader") session.caughtUpTo(changes);
   }
+}
+
+function viewOf({ watch: { view }, request: { within } }: AskedQuery): VisiblePart | undefined {
+  return within === undefined ? view : narrowedView(view, within);
 }
 
 /** Returns the part of a user's view that lies in the subtrees. Without a view, the user may read everything. */

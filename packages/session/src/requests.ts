@@ -55,6 +55,10 @@ export interface StatementRequest {
   readonly partOf?: ListedStatement;
   /** For a query without a client: what the list of running queries shows instead of an address. */
   readonly origin?: string;
+  /** If set, a query sees no series outside these subtrees. */
+  readonly within?: readonly string[] | undefined;
+  /** Whether a query also reads the rows that a TTL hides, as long as they are stored. */
+  readonly showsExpired?: boolean;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

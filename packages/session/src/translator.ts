@@ -14,6 +14,14 @@ export interface TranslatedQuery {
   /** The paths below which the query reads and writes. */
   readonly sources: readonly string[];
   readonly targets: readonly string[];
+  /** True if a result depends on more than its window, for example on where the range of its run begins. */
+  readonly dependsOnRun: boolean;
+  /** How far a run reads before its range. */
+  readonly lookBackTicks: bigint;
+  /** True if the results of a series depend on other series, as with SLIMIT. */
+  readonly joinsSeries: boolean;
+  /** True if a written row can make a result disappear. */
+  readonly hasCondition: boolean;
   /** Yields the statements of a run, for the names that exist now. */
   statementsOf(run: TranslatedRun): AsyncIterable<SelectIntoStatement>;
 }

@@ -209,7 +209,6 @@ describe("continuous queries", () => {
     [`duration(kwh) INTO t.d(x) FROM ${POSITIVE} GROUP BY time(1h)`, "", /warning.*holds the values of a subquery/],
     ["sum(p) INTO t.d(x) FROM (SELECT p FROM $.none.m4 LIMIT 5) GROUP BY time(1h)", "", /warning.*LIMIT/],
     [`max(m) INTO t.d(x) FROM ${MEANS}`, "RESAMPLE EVERY 1h", /warning.*without windows/],
-    ["sum(p) INTO t.d(x) FROM $.none.m4 GROUP BY time(1h), state", "RESAMPLE FOR 2h", /keeps its earlier result/],
     ["sum(p) INTO t.d(x) FROM (SELECT p FROM $.later) GROUP BY time(1h)", "", /matches no series now/],
   ])("say at CREATE where the runs may differ: %s", async (query, schedule, note) => {
     expect((await create(query, schedule)).notes.join("\n")).toMatch(note);

@@ -269,6 +269,8 @@ describe("a continuous query", () => {
     );
     const ann = await at.connect(at.cluster, { user: "ann", password: "secret" });
     await ann.sql(create(`sum(v) INTO root.results.::(::) ${HOSTS}`).replace("EVERY 1s", "FOR 9s"));
+    // Each run then has rows for all targets.
+    await ann.sql("ALTER CQ q WITHOUT REPAIR");
     await at.send({ "a.v": 1, "b.v": 1, "c.v": 1 });
     expect(await at.written()).toEqual(["m.a.v 1"]);
     expect(await at.doctor()).toEqual(skips("2 target series: NO_PERMISSION.*STORAGE_GROUP"));

@@ -57,6 +57,22 @@ describe("continuous queries", () => {
       expect(read(`DROP ${words} \`a b\``)).toEqual({ kind: "dropContinuousQuery", name: "a b" });
   });
 
+  it("are refreshed and altered by name, and those words remain names", () => {
+    expect(read("REFRESH CONTINUOUS QUERY refresh FROM 5 TO now()")).toEqual({
+      kind: "refreshContinuousQuery",
+      name: "refresh",
+      from: { kind: "ticks", value: 5n },
+      to: { kind: "now", offset: 0n },
+    });
+    expect(read("ALTER CQ repair WITHOUT REPAIR")).toEqual({
+      kind: "alterContinuousQuery",
+      name: "repair",
+      repairs: false,
+    });
+    expect(read("alter continuous query q with repair")).toMatchObject({ repairs: true });
+    expect(read("SELECT refresh, repair FROM root.a.d")).toMatchObject({ kind: "select" });
+  });
+
   it.each([
     [`CREATE CQ q RESAMPLE EVERY 999ms ${BODY}`, "at least 1000"],
     [`CREATE CQ q RESAMPLE RANGE 0s ${BODY}`, "is empty"],

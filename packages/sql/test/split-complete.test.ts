@@ -73,6 +73,7 @@ describe("complete", () => {
           "PAUSE",
           "PURGE",
           "REASSIGN",
+          "REFRESH",
           "RESUME",
           "REVOKE",
           "SELECT",

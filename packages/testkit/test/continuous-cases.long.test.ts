@@ -1,87 +1,10 @@
 import { readFileSync } from "node:fs";
 import { splitStatements } from "@ringtide/sql";
 import { describe, expect, it } from "vitest";
-import { backingUp } from "../../../test/support/backing-up.ts";
-import { EPOCH_MS, type SimClusterOptions } from "../src/index.ts";
+import { EPOCH_MS } from "../src/index.ts";
+import { create, running, summing } from "./support/continuous.ts";
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
-const create = (name: string, select: string, resample = "") => `CREATE CQ ${name} ${resample} BEGIN ${select} END`;
-const summing = (name: string, from: string, windows: string, resample = "") =>
-  create(name, `SELECT sum(v) INTO root.${name}.d(v) FROM root.${from}.* GROUP BY (${windows})`, resample);
-
-async function running(options: Partial<SimClusterOptions> = { nodes: 1 }, zone = "UTC") {
-  const at = await backingUp(options);
-  const { cluster, during } = at;
-  await cluster.run(2000);
-  const { session } = await during(cluster.connect({ zone }));
-  const execute = (sql: string) => during(session.execute(sql));
-  return {
-    ...at,
-    notes: async (sql: string) => (await execute(sql)).notes.join("\n"),
-    nowMs: () => Math.floor(EPOCH_MS + cluster.world.nowMs),
-    /** Writes `count` rows with the value 1 to a device. */
-    fill: async (device: string, fromMs: number, count: number, stepMs = 1000) => {
-      const rows = Array.from({ length: count }, (_, i) => `(${fromMs + i * stepMs}, 1)`);
-      while (rows.length > 0) await at.sql(`INSERT INTO ${device}(time, v) VALUES ${rows.splice(0, 1000).join()}`);
-    },
-    values: async (name: string) =>
-      (await at.rows(`SELECT v FROM root.${name}.d*`)).map((row) => Number(row.split(" ")[1])),
-    show: async () => {
-      const result = await execute("SHOW CONTINUOUS QUERIES");
-      const rows = await during(result.toArray());
-      return rows.map(({ values }) => Object.fromEntries(result.columns.map(({ name }, i) => [name, values[i]])));
-    },
-    doctor: async () =>
-      (await at.problems()).flatMap(({ problem, text }) => (/^continuous/.test(problem) ? `${problem}: ${text}` : [])),
-    switchOff: async (forMs: number) => {
-      for (const node of cluster.nodes) node.kill();
-      await cluster.run(forMs);
-      await cluster.form();
-      await at.confirmTime();
-      await cluster.run(4000);
-    },
-  };
-}
-
-describe("a row that arrives 100 s late", () => {
-  async function afterLateRow(...queries: string[]) {
-    const at = await running();
-    await at.fill("root.raw.d", EPOCH_MS, 300);
-    await at.sql(...queries);
-    await at.cluster.run(EPOCH_MS + 150_000 - at.nowMs());
-    expect((await at.show())[0]).toMatchObject({ "last error": null });
-    await at.fill("root.raw.d", EPOCH_MS + 50_500, 1);
-    await at.cluster.run(120_000);
-    return { sums: await at.values("sums"), errors: (await at.show()).map((query) => query["last error"]) };
-  }
-
-  it("is reported if no run counts it, and only by the query that reads it", async () => {
-    const { sums, errors } = await afterLateRow(summing("sums", "raw", "10s"), summing("totals", "sums", "20s"));
-    expect(sums).not.toContain(11);
-    expect(errors).toEqual([expect.stringMatching(/^at least 1 point .* arrived after [^.]*FOR/), null]);
-  });
-
-  it.each([
-    "SELECT avg(*) INTO root.sums.::(::) FROM root.raw.** GROUP BY time(10s)",
-    "SELECT max(v) AS peak INTO root.sums.d(v) FROM root.raw.* GROUP BY time(10s) HAVING peak > 0 ALIGN BY TAGS()",
-    "SELECT v * 2 INTO root.sums.d(v) FROM root.raw.d",
-    "SELECT max(m) INTO root.sums.d(v) FROM (SELECT avg(v) AS m FROM root.raw.d GROUP BY time(5s)) GROUP BY time(10s)",
-  ])("is reported for %s", async (select) => {
-    const { errors } = await afterLateRow(create("sums", select, "RESAMPLE EVERY 10s"));
-    expect(errors).toEqual([expect.stringMatching(/^at least 1 point /)]);
-  });
-
-  it("is not reported if WHERE may exclude it", async () => {
-    const select = "SELECT sum(v) INTO root.sums.d(v) FROM root.raw.d WHERE v < 0 GROUP BY time(10s)";
-    expect((await afterLateRow(create("sums", select, "RESAMPLE EVERY 10s"))).errors).toEqual([null]);
-  });
-
-  it("is not reported if FOR covers it", async () => {
-    const { sums, errors } = await afterLateRow(summing("sums", "raw", "10s", "RESAMPLE FOR 2m"));
-    expect(sums).toContain(11);
-    expect(errors).toEqual([null]);
-  });
-});
 
 describe("a chain of continuous queries", () => {
   it("waits for the queries that write its sources on other nodes, and passes on their corrections", async () => {
@@ -147,7 +70,7 @@ describe("the runs of a continuous query", () => {
     expect(await at.rows("SELECT v FROM root.odd.d")).toContain(`${EPOCH_MS + 8000} 4`);
   });
 
-  it("skip partly expired windows, and count those that they never wrote", async () => {
+  it("write the windows whose rows have expired during an outage", async () => {
     const at = await running();
     await at.fill("root.raw.d", EPOCH_MS, 400, 250);
     await at.sql("SET TTL TO root.raw 7000", summing("sums", "raw", "2s", "RESAMPLE FOR 10s"));
@@ -156,7 +79,8 @@ describe("the runs of a continuous query", () => {
     await at.switchOff(20_000);
     expect(new Set(await at.values("sums"))).toEqual(new Set([8]));
     expect(new Set(await at.values("steps"))).toEqual(new Set([0]));
-    expect(Number((await at.show())[1]?.["skipped"])).toBeGreaterThan(5);
+    expect((await at.values("sums")).length).toBeGreaterThanOrEqual(20);
+    expect(await at.show()).toMatchObject([{ skipped: 0n }, { skipped: 0n }]);
   });
 
   it("count months from the 31st, and days from 02:30, from their boundary", async () => {
@@ -248,11 +172,11 @@ describe("continuous queries and TTL", () => {
     expect(await at.notes(beside("late"))).toMatch(expires("late"));
     expect(await at.notes(`ALTER DATABASE root.a WITH TTL=${DAY}`)).toMatch(expires("late"));
     expect(await at.notes(`CREATE DATABASE root.b WITH TTL=${DAY}`)).not.toContain("continuous");
-    expect(await at.notes("SET TTL TO root.a 60000")).toMatch(/early loses rows: the rows of root.a expire/);
-    expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .*early loses rows/));
+    expect(await at.notes("SET TTL TO root.a 60000")).toMatch(/early may lose rows: the rows of root.a expire/);
+    expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .*early may lose rows/));
   });
 
-  it("a run stops waiting for a slow or failing query before its rows expire, and says so", async () => {
+  it("a run stops waiting for a slow or failing query before its rows expire, and says so WITHOUT REPAIR", async () => {
     const at = await running();
     await at.fill("root.plant.d", EPOCH_MS, 60);
     await at.fill("root.mill.d", EPOCH_MS, 60);
@@ -264,6 +188,7 @@ describe("continuous queries and TTL", () => {
     await at.sql(counting("slow", "plant", "60s"), counting("broken", "mill", "2s"));
     const notes = [await reading("x", "plant", "sum(*)"), await reading("y", "mill", "count(*)")];
     await reading("z", "plant", "difference(sum(*))");
+    await at.sql(...["x", "y", "z"].map((name) => `ALTER CQ ${name} WITHOUT REPAIR`));
     await at.cluster.run(EPOCH_MS + 30_000 - at.nowMs());
     const windows = (name: string) =>
       at.rows(`SELECT v FROM root.${name}.d* WHERE time >= ${EPOCH_MS + 6000} AND time < ${EPOCH_MS + 20_000}`);

@@ -124,24 +124,6 @@ describe("held values in continuous queries", () => {
     expect(stored.map((row) => row.split(" ")[1])).toEqual(Array(10).fill("2"));
   });
 
-  it("are reported if the TTL is too short to recompute all windows of FOR", async () => {
-    const { cluster } = await backingUp({ nodes: 1 });
-    const { session } = await cluster.runFor(cluster.connect(), HOUR);
-    const notesOf = async (sql: string) => (await cluster.runFor(session.execute(sql), HOUR)).notes.join();
-    const create = (name: string, item: string, range: string) =>
-      notesOf(
-        `CREATE CQ ${name} RESAMPLE FOR ${range} BEGIN SELECT ${item} INTO root.${name}.m(v) FROM root.hall.m GROUP BY time(1h) END`,
-      );
-    await notesOf(`INSERT INTO root.hall.m(time, kwh) VALUES (${EPOCH_MS}, 1)`);
-    await notesOf(`SET TTL TO root.hall ${8 * HOUR}`);
-    expect(await create("plain", "avg(kwh)", "4h")).not.toContain("late points");
-    expect(await create("once", "increase(kwh)", "1h")).not.toContain("late points");
-    expect(await create("recent", "increase(kwh)", "3h")).not.toContain("late points");
-    expect(await create("older", "increase(kwh)", "4h")).toMatch(/older misses late points.*more than 8h/);
-    const notes = await notesOf(`SET TTL TO root.hall ${2 * HOUR}`);
-    expect(notes.match(/\w+(?= misses late points)/g)?.sort()).toEqual(["older", "recent"]);
-  });
-
   it("are computed for a fleet whose series are too many to list", async () => {
     const at = await plant({ query_memory_bytes: "1048576" });
     const names = Array.from({ length: 20 }, (_, i) => `c${i}`);

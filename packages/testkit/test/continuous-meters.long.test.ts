@@ -97,25 +97,34 @@ it("rewrites the windows of a reference meter", async () => {
   expect(await total()).toBeCloseTo(8);
 });
 
-it.each(["", "RESAMPLE FOR 15s"])(
-  "says if the TTL prevents a rewrite, and keeps earlier results: %s",
-  async (range) => {
-    const { sql, read, runUntil, total, shown } = await hall();
-    await read(0, 8000);
-    await sql("SET TTL TO root.hall 20000", `CREATE CQ q ${range} BEGIN ${BODY} END`);
-    for (let second = 3; second <= 21; second += 3) await read(second, 8000 + second);
-    await runUntil(24);
-    expect(await total()).toBeCloseTo(21);
-    expect(await shown()).not.toContain("TTL");
-    await read(37, 8037);
-    await runUntil(40);
-    // Of the last step, only the seconds in the newer half of the TTL count.
-    expect(Math.round(await total()) - 21).toBeOneOf([8, 9]);
-    expect(await shown()).toMatch(/the windows from .* may lack consumption.*TTL/);
-  },
-);
+it("completes a step whose earlier reading the TTL only hides", async () => {
+  const { sql, read, runUntil, total, problems } = await hall();
+  const earlierProblems = await problems();
+  await read(0, 8000);
+  await sql("SET TTL TO root.hall 20000", `CREATE CQ q BEGIN ${BODY} END`);
+  await read(3, 8003);
+  await read(30.5, 8030);
+  await runUntil(34);
+  expect(await total()).toBeCloseTo(30);
+  expect(await problems()).toEqual(earlierProblems);
+});
 
-it("another node completes a rewrite, and says which windows are too far back", async () => {
+it("says that a step is lost if a meter returns after its readings were removed", async () => {
+  const { sql, read, runUntil, total, shown } = await hall();
+  await read(0, 8000);
+  await sql(`CREATE CQ q BEGIN ${BODY} END`);
+  await read(3, 8003);
+  await runUntil(20);
+  await sql(`DELETE FROM root.hall.m.kwh WHERE time < ${START_MS + 10_000}`);
+  await read(30.5, 8030);
+  await read(33, 8033);
+  await runUntil(36);
+  // The window of the first remaining reading is final, so it also lacks its part of the next step.
+  expect(await total()).toBeCloseTo(5.4);
+  expect(await shown()).toMatch(/results from .* may be wrong/);
+});
+
+it("another node completes a repair of 10,000 windows", async () => {
   const { cluster, sql, read, runUntil, total, shown, confirmTime } = await hall(3);
   await read(0, 1_000_000);
   await sql(`CREATE CQ q TIMEOUT POLICY DISCARD BEGIN ${BODY} END`);
@@ -127,34 +136,13 @@ it("another node completes a rewrite, and says which windows are too far back", 
   await runUntil(10_499);
   const runner = Number(/ active (\d+) /.exec(await shown())?.[1]);
   await read(10_500, 1_010_500);
-  await runUntil(10_501);
-  for (let polls = 0; polls < 100 && (await total()) === 0; polls++) await cluster.run(20);
+  for (let polls = 0; polls < 200 && (await total()) === 0; polls++) await cluster.run(20);
   expect(await total()).toSatisfy((sum: number) => sum > 0 && sum < 9000);
   cluster.nodes.find(({ node }) => node?.cluster.self === runner)?.kill();
-  await runUntil(10_580);
+  await runUntil(10_540);
   expect(await shown()).not.toContain(` active ${runner} `);
-  expect(await total()).toSatisfy((sum: number) => Math.abs(sum - 10_000) < 5);
-  expect(await shown()).toContain("more than 10000 runs");
+  expect(await total()).toBeCloseTo(10_500);
 });
-
-it.each([
-  [30, ""],
-  [30.5, ""],
-  [30.5, "RESAMPLE FOR 15s"],
-])(
-  "says that a step is lost if a meter returns at %d s, after its readings have expired: %s",
-  async (second, range) => {
-    const { sql, read, runUntil, total, shown } = await hall();
-    await read(0, 8000);
-    await sql("SET TTL TO root.hall 20000", `CREATE CQ q ${range} BEGIN ${BODY} END`);
-    await read(3, 8003);
-    await read(second, 8030);
-    await read(33, 8033);
-    await runUntil(36);
-    expect(await total()).toBeCloseTo(6);
-    expect(await shown()).toMatch(/consumption is missing before .*root.hall.m.kwh.*TTL/);
-  },
-);
 
 it("SHOW ALERTS has the latest note about a meter for a day, and no SHOW reveals its readings", async () => {
   const { cluster, sql, rows, read, runUntil, shown, confirmTime } = await hall();

@@ -67,7 +67,7 @@ describe("continuous queries", () => {
     expect(await refusal(at.sql("DROP CQ c"))).toMatch(/^CONTINUOUS_QUERY_NOT_FOUND/);
   });
 
-  it("compute each hour three times with FOR, and have the time of a late run as now()", async () => {
+  it("count late rows with FOR, and have the time of a late run as now()", async () => {
     const at = await running();
     const hour = (number: number) => EPOCH_MS + number * 60 * MINUTE_MS;
     await at.sql(
@@ -87,7 +87,7 @@ describe("continuous queries", () => {
     expect(await at.rows("SELECT mean FROM root.a.d1")).toEqual([`${hour(0)} 2`]);
   });
 
-  it("catch up after a day in turn, or discard, and count what has expired", async () => {
+  it("catch up after a day, also with rows that have expired meanwhile, or discard", async () => {
     const minutes = amount(4, 1);
     const [interval, intervalMs, runs] = [`${minutes}m`, minutes * MINUTE_MS, 1440 / minutes];
     const at = await running();
@@ -102,16 +102,12 @@ describe("continuous queries", () => {
     );
     await at.switchOff(24 * 60 * MINUTE_MS);
     await at.confirmTime();
-    await at.cluster.run(1500 / minutes);
-    const early = (await at.show()).filter((row) => row["state"] === "behind").map((row) => Number(row["lag"]));
-    expect(early).toHaveLength(3);
-    expect(Math.max(...early) - Math.min(...early)).toBeLessThan(10 * intervalMs);
-    await at.cluster.run(50_000 / minutes);
-    expect(await at.expectAll("every", intervalMs)).toHaveLength(runs);
+    await at.cluster.run(15_000);
+    for (const name of ["every", "other", "third", "short"])
+      expect(await at.expectAll(name, intervalMs)).toHaveLength(runs);
     expect(await at.windows("newest")).toHaveLength(1);
-    // The tenth window from the end has begun to expire.
-    expect(await at.windows("short")).toHaveLength(9);
-    expect((await at.show()).map((row) => row["skipped"])).toEqual([0n, BigInt(runs - 1), 0n, BigInt(runs - 9), 0n]);
+    expect(await at.rows("SELECT sum(n) FROM root.t.short")).toEqual(["1"]);
+    expect((await at.show()).map((row) => Number(row["skipped"]))).toEqual([0, runs - 1, 0, 0, 0]);
   });
 
   it("stall while their target has the wrong type, report why, and resume automatically", async () => {
@@ -192,8 +188,10 @@ describe("continuous queries", () => {
     device.release();
     await at.cluster.run(3000);
     for (const name of ["a", "b", "c"]) await at.expectAll(name);
-    await at.switchOff(60 * MINUTE_MS);
+    await at.switchOff(12 * 60 * MINUTE_MS);
     expect(await at.doctor()).toMatchObject(Array(3).fill({ problem: "continuous-query-behind" }));
+    // The present comes first.
+    expect(await at.rows("SELECT count(n) FROM root.t.* WHERE time > now() - 1m")).not.toContain("0 0 0");
   });
 
   it("continue immediately when all clocks are set back", async () => {
@@ -229,7 +227,8 @@ describe("continuous queries", () => {
     const at = await running();
     await at.sql(...Array.from({ length: 1000 }, (_, i) => counting(`q${i}`, "", "1h")));
     expect(await refusal(at.sql(counting("more")))).toMatch(/^CONTINUOUS_QUERY_LIMIT/);
-    await at.cluster.run(2000);
+    // They save their position until it has stopped moving.
+    await at.cluster.run(90_000);
     const indexes = () =>
       at.cluster
         .node(0)

@@ -72,6 +72,8 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   setTracing: "TRACING OFF",
   createContinuousQuery: "CREATE CQ made BEGIN SELECT count(s) INTO root.a.d(counted) FROM root.a.d GROUP BY (1d) END",
   // An unknown name has no owner, who would need no privilege.
+  refreshContinuousQuery: "REFRESH CQ unknown FROM 0 TO 1",
+  alterContinuousQuery: "ALTER CQ unknown WITHOUT REPAIR",
   dropContinuousQuery: "DROP CQ unknown",
   createAlert: "CREATE ALERT made ON root.a.d WHEN max_value(s) > 90 OVER 1h NOTIFY ops",
   testAlert: "TEST ALERT made",

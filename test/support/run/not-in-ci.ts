@@ -106,7 +106,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "packages/sync-client/test/{deletions,faults}.long.test.ts", packages: ["sync-client", "sync-server"] },
   {
     files:
-      "packages/testkit/test/{alert-for,alert-management,alert-rules,continuous-cases,continuous-meters,continuous-queries}.long.test.ts",
+      "packages/testkit/test/{alert-for,alert-management,alert-rules,continuous-cases,continuous-meters,continuous-queries,continuous-repair,continuous-solar}.long.test.ts",
     packages: ["session"],
   },
   {

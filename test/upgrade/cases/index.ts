@@ -5,6 +5,7 @@ import { LATE_ALERTS } from "./late-alerts.ts";
 import { NUMBERED_PATHS } from "./numbered-paths.ts";
 import { OTHER_MACHINES } from "./other-machines.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
+import { REPAIRED_QUERIES } from "./repaired-queries.ts";
 import { REWRITTEN_STATEMENTS } from "./rewritten-statements.ts";
 import { TAG_GROUPS } from "./tag-groups.ts";
 import { TOKENS } from "./tokens.ts";
@@ -16,6 +17,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   NUMBERED_PATHS,
   OTHER_MACHINES,
   REASSIGNED_QUERIES,
+  REPAIRED_QUERIES,
   REWRITTEN_STATEMENTS,
   TAG_GROUPS,
   TOKENS,

@@ -83,12 +83,9 @@ const PROGRESS = fields({
   trouble: ifValid(v.picklist(["passing", "lasting"])),
   /** The first run that began while the clocks were ahead of the trusted time. Requires cluster version 6. */
   firstDoubtful: ifValid(TICKS),
-  /** The shortest TTL of the sources at the last run, if they had one. Requires cluster version 6. */
+  /** Written only by release 0.6.0, whose log must replay to the same state. */
   sourceTtlMs: ifValid(COUNT),
-  /**
-   * Earlier windows are not recomputed, because their source rows had once expired, or because an alert rule had
-   * evaluated them before the clocks fell behind. Requires cluster version 6.
-   */
+  /** For an alert rule: it had evaluated earlier windows before the clocks fell behind. Requires cluster version 6. */
   finalBefore: ifValid(TICKS),
   /** For an alert rule: in runs before this time, no instance fires because it is silent. */
   silentFrom: ifValid(TICKS),
@@ -96,6 +93,16 @@ const PROGRESS = fields({
   deliveryError: ifValid(SHORT_TEXT),
   /** For an alert rule. Requires cluster version 6. */
   blindSpots: ifValid(v.pipe(BLIND_SPOTS, v.transform(withoutPartialCheck))),
+  /** All changes before it are repaired or reported. This and the following fields require `repairedQueries`. */
+  position: ifValid(POSITION),
+  /** The windows that end in [from, to) belong to runs before `next`, but are still to be computed. */
+  missed: ifValid(fields({ from: TICKS, to: TICKS })),
+  /** The number of the last REFRESH that is done. */
+  refreshed: ifValid(COUNT),
+  /** Results in [from, to) that may be wrong. They are reported until `until`. */
+  unrepaired: ifValid(fields({ text: SHORT_TEXT, from: TICKS, to: TICKS, until: TICKS })),
+  /** Set while repairs keep failing. */
+  repairError: ifValid(SHORT_TEXT),
 });
 export type ContinuousProgress = v.InferOutput<typeof PROGRESS>;
 

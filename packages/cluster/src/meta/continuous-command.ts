@@ -40,6 +40,8 @@ export interface ContinuousDefinition extends v.InferOutput<typeof DEFINITION> {
   readonly changes?: readonly string[];
   /** For a rewritten alert rule: the original names of its values, by the new text of their aggregates. */
   readonly valueNames?: Readonly<Record<string, string>>;
+  /** Set by ALTER CQ: the query only reports the changes in windows that it has written. */
+  readonly withoutRepair?: true;
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */
@@ -81,6 +83,9 @@ const REWRITE_QUERY = ofKind("rewriteQuery", {
 });
 export type RewriteCommand = v.InferOutput<typeof REWRITE_QUERY>;
 
+const REFRESH_QUERY = ofKind("refreshQuery", { name: TEXT, created: TICKS, from: TICKS, to: TICKS });
+export type RefreshCommand = v.InferOutput<typeof REFRESH_QUERY>;
+
 export const CONTINUOUS_COMMAND = v.variant("kind", [
   /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   ofKind("createContinuousQuery", { order: DEFINITION, salt: TEXT }),
@@ -105,5 +110,8 @@ export const CONTINUOUS_COMMAND = v.variant("kind", [
   ofKind("resumeAlert", { name: TEXT, created: TICKS, key: ifValid(v.string()), at: ifValid(TICKS) }),
   REASSIGN_QUERIES,
   REWRITE_QUERY,
+  /** These two require the feature `repairedQueries`. */
+  REFRESH_QUERY,
+  ofKind("alterQuery", { name: TEXT, created: TICKS, repairs: v.boolean() }),
 ]);
 export type ContinuousCommand = v.InferOutput<typeof CONTINUOUS_COMMAND>;

@@ -21,6 +21,7 @@ import type {
   ContinuousCommand,
   ContinuousDefinition,
   ReassignCommand,
+  RefreshCommand,
   ReplaceAlertCommand,
   RewriteCommand,
 } from "./continuous-command.ts";
@@ -44,7 +45,18 @@ export interface ContinuousQuery {
   readonly progress: ContinuousProgress;
   /** Set if the query is an alert rule. Rules and other queries may have the same names. */
   readonly alert?: StoredAlert;
+  /** The ranges of REFRESH that are not done yet, oldest first. */
+  readonly refreshes?: readonly Refresh[];
 }
+
+/** A request to recompute the windows that overlap the ticks [from, to). Numbers ascend within a query. */
+interface Refresh {
+  readonly number: number;
+  readonly from: string;
+  readonly to: string;
+}
+
+const MAX_REFRESHES = 16;
 
 export interface StoredRule extends ContinuousQuery {
   readonly alert: StoredAlert;
@@ -159,7 +171,28 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
         return this.#reassign(command);
       case "rewriteQuery":
         return this.#rewrite(command);
+      case "refreshQuery":
+        return this.#withQuery(command.name, command.created, (query) => this.#refresh(query, command));
+      case "alterQuery":
+        return this.#withQuery(command.name, command.created, (query) => this.#alter(query, command.repairs));
     }
+  }
+
+  #refresh(query: ContinuousQuery, { from, to }: RefreshCommand): ApplyOutcome {
+    const { refreshes = [], progress, order } = query;
+    if (refreshes.length >= MAX_REFRESHES) {
+      const message = `continuous query ${order.name} already has ${MAX_REFRESHES} ranges to refresh: wait for them, or use one longer range`;
+      return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+    }
+    const number = (refreshes.at(-1)?.number ?? progress.refreshed ?? 0) + 1;
+    this.#set({ ...query, refreshes: [...refreshes, { number, from, to }] });
+    return { ok: true, affected: 1 };
+  }
+
+  #alter(query: ContinuousQuery, repairs: boolean): ApplyOutcome {
+    const { withoutRepair: _, ...order } = query.order;
+    this.#set({ ...query, order: repairs ? order : { ...order, withoutRepair: true } });
+    return { ok: true, affected: 1 };
   }
 
   /** The attempt continues, because its node already runs the rewritten text. */
@@ -291,11 +324,21 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   #drop(name: string, created?: string): ApplyOutcome {
+    return this.#withQuery(name, created, (query) => {
+      this.#delete(query);
+      return { ok: true, affected: 1 };
+    });
+  }
+
+  #withQuery(
+    name: string,
+    created: string | undefined,
+    change: (query: ContinuousQuery) => ApplyOutcome,
+  ): ApplyOutcome {
     const query = this.#named(name);
     if (query === undefined || (created !== undefined && created !== query.order.created))
       return { ok: false, code: "CONTINUOUS_QUERY_NOT_FOUND", message: `there is no continuous query ${name}` };
-    this.#delete(query);
-    return { ok: true, affected: 1 };
+    return change(query);
   }
 
   #dropRule(name: string, at: string, created?: string): ApplyOutcome {
@@ -403,8 +446,11 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
 
   #note(note: ProgressNote): void {
     const query = this.#queries.get(note.place);
-    if (query !== undefined && isNews(note, query))
-      this.#set({ ...query, serial: note.serial, progress: note.progress });
+    if (query === undefined || !isNews(note, query)) return;
+    const { serial, progress } = note;
+    const { refreshes: all = [], ...rest } = query;
+    const refreshes = all.filter(({ number }) => number > (progress.refreshed ?? 0));
+    this.#set({ ...rest, serial, progress, ...(refreshes.length > 0 && { refreshes }) });
   }
 
   #named(name: string): ContinuousQuery | undefined {

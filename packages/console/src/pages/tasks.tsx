@@ -106,7 +106,7 @@ const QUERY_COLUMNS: readonly TableColumn<ContinuousQuery>[] = [
   { title: "Lag", kind: "number", cell: ({ lagMs }) => lagText(lagMs / 1000) },
 ];
 
-const EXAMPLE_QUERY = `CREATE CONTINUOUS QUERY hourly RESAMPLE EVERY 1h FOR 3h
+const EXAMPLE_QUERY = `CREATE CONTINUOUS QUERY hourly
 BEGIN
   SELECT avg(temperature) INTO root.hourly.::(::) FROM root.plant.** GROUP BY time(1h)
 END`;

@@ -5,9 +5,10 @@ import { assert, type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { later } from "@ringtide/query";
 import type { TranslatedQuery, TranslatedRun, Translator } from "@ringtide/session";
 import type { SelectIntoStatement } from "@ringtide/sql";
-import type { Expression, MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
+import type { Call, Expression, MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
 import type { Context } from "../context.ts";
 import { NamesCache } from "../names/index.ts";
+import { isTransformation } from "../select/calls.ts";
 import { nanosPerTick } from "../select/constants.ts";
 import { intervalOf } from "../select/dimensions.ts";
 import { isTime } from "../select/time-range.ts";
@@ -38,7 +39,18 @@ export function influxqlTranslator(cluster: ClusterApi, clock: Clock): Translato
     const every = resampleEvery || length;
     const storedPath = ({ database = "", policy = "", name }: MeasurementSource | Target): string =>
       pathOf({ database, policy }, name);
+    const selects = selectsIn(body.select);
+    const calls = selects.flatMap(({ fields }) => fields.flatMap(({ expression }) => callsIn(expression)));
+    const windowsBefore = calls.reduce((sum, call) => sum + windowsBeforeOf(call), 0n);
+    const joinsSeries = selects.some(({ seriesLimit, seriesOffset }) => seriesLimit + seriesOffset > 0);
+    const { fill, limit, offset: skippedRows, where } = body.select;
+    const isCut = limit + skippedRows > 0 || calls.some(({ name }) => name === "integral");
+    const isFilled = fill !== "null" && fill !== "none";
     return {
+      dependsOnRun: selects.length > 1 || windowsBefore > 0n || isCut || isFilled || joinsSeries,
+      lookBackTicks: (windowsBefore * length) / tick,
+      joinsSeries,
+      hasCondition: where !== undefined || selects.length > 1,
       windows: { interval: { months: 0, ticks: length / tick }, offset: offset / tick, zone },
       every: later(every / tick, 1n),
       span: later(resampleFor, later(every, length)) / tick,
@@ -61,6 +73,22 @@ function parseStored(text: string): StatementOf<"createContinuousQuery"> {
 
 export function measurementsIn({ sources }: Select): readonly MeasurementSource[] {
   return sources.flatMap((source) => (source.kind === "select" ? measurementsIn(source) : source));
+}
+
+function selectsIn(select: Select): readonly Select[] {
+  return [select, ...select.sources.flatMap((source) => (source.kind === "select" ? selectsIn(source) : []))];
+}
+
+function callsIn(expression: Expression): readonly Call[] {
+  if (expression.kind === "binary") return [...callsIn(expression.left), ...callsIn(expression.right)];
+  return expression.kind === "call" ? [expression, ...expression.inputs.flatMap(callsIn)] : [];
+}
+
+/** The query is not checked yet, so a call may have any arguments. */
+function windowsBeforeOf(call: Call): bigint {
+  const [, argument] = call.inputs;
+  if (call.name === "moving_average" && argument?.kind === "integer") return later(argument.value, 1n);
+  return isTransformation(call) ? 1n : 0n;
 }
 
 /** Replaces the outermost SELECT's conditions on time with the ticks [start, end). */

@@ -59,6 +59,11 @@ export function signatureOf(call: Call): Signature {
   return FUNCTIONS.get(name) ?? invalid(call, `undefined function ${name}()`);
 }
 
+/** Unlike `signatureOf`, it accepts any name. */
+export function isTransformation({ name }: Call): boolean {
+  return FUNCTIONS.get(name)?.kind === "transformation";
+}
+
 export function isTopOrBottom({ name }: Call): boolean {
   return name === "top" || name === "bottom";
 }

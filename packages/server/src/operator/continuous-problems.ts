@@ -17,6 +17,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
     ({ output }) => output?.targets === 0 || (output?.emptyRuns ?? 0) >= MIN_EMPTY_RUNS,
   );
   const inexact = continuousQueries.filter(({ inexactness }) => inexactness !== undefined);
+  const unrepaired = continuousQueries.filter((query) => query.unrepaired !== undefined);
   const skipping = continuousQueries.filter(({ omission }) => omission !== undefined && omission.isRemark !== true);
   const waiting = ({ name }: ContinuousState) => {
     const [first, ...others] = continuousQueries.filter(({ waitsFor }) => waitsFor?.order.name === name);
@@ -51,8 +52,14 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
     ).map((text) => ({
       problem: "continuous-query-never-writes",
       text,
+      advice: "run its SELECT to check the paths and conditions",
+      commands: SHOW_QUERIES,
+    })),
+    ...named(unrepaired, ({ unrepaired: text = "" }) => text.replace(/^its/, "reports that its")).map((text) => ({
+      problem: "continuous-query-unrepaired",
+      text,
       advice:
-        "run its SELECT to check the paths and conditions; if rows arrive after the run that covers them, use a longer RANGE",
+        "if all their source rows exist, use REFRESH CONTINUOUS QUERY; otherwise correct them with SELECT INTO or INSERT, and keep source rows for longer than they can be late (docs/continuous-queries.md)",
       commands: SHOW_QUERIES,
     })),
     ...named(inexact, ({ inexactness = "" }) => inexactness).map((text) => ({

@@ -6,21 +6,21 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
 } from "@ringtide/cluster";
-import { counted, FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
+import { counted, FIRST_RESERVED_SESSION, type RingtideError, supports } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { WriteNumbers } from "../into/write-numbers.ts";
-import type { RunTimes } from "./schedule.ts";
+import type { RunRange, RunTimes } from "./schedule.ts";
 
 /** A request number has the attempt in its high bits and a write counter in its low bits. 53 bits last for decades. */
 const WRITES_PER_ATTEMPT = 2 ** 26;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 
+type Cluster = Pick<ClusterApi, "progressNotes" | "metaState" | "changes" | "time">;
+
 export interface RunOutcome {
   /** How much the run wrote. Absent if no window ends in the run's range. */
   readonly output?: { readonly points: number; readonly targets: number };
-  /** True if the run skipped windows that no earlier run has written. */
-  readonly isIncomplete?: boolean;
   readonly warning?: string;
   readonly omission?: ContinuousProgress["omission"];
 }
@@ -47,15 +47,18 @@ export class Assignment {
   lookBackLimit: bigint | undefined;
   /** The first run that began while the clocks were ahead of the trusted time. It may have been too early. */
   firstDoubtful: bigint | undefined;
-  /** Earlier windows are not recomputed: their source rows had once expired, or a rule has already evaluated them. */
+  /** When `fence` was done. An earlier attempt may have written the runs until then. */
+  fencedAt: bigint | undefined;
+  /** A rule has already evaluated the earlier windows. */
   finalBefore: bigint | undefined;
-  readonly #cluster: Pick<ClusterApi, "progressNotes" | "metaState">;
+  readonly #cluster: Cluster;
   #progress: ContinuousProgress;
+  #known: { readonly list: readonly ContinuousQuery[]; readonly query: ContinuousQuery } | undefined;
   #serial: number;
   #failure: RingtideError | undefined;
   #pauseMs = FIRST_PAUSE_MS;
 
-  constructor(query: ContinuousQuery, cluster: Pick<ClusterApi, "progressNotes" | "metaState">) {
+  constructor(query: ContinuousQuery, cluster: Cluster) {
     const { place, attempt, progress, serial } = query;
     this.query = query;
     this.kind = query.alert === undefined ? "continuous query" : "alert";
@@ -69,9 +72,17 @@ export class Assignment {
 
   /** The definition that the meta state has now. REASSIGN OWNED changes its owner during an attempt. */
   get order(): ContinuousDefinition {
-    const { place, attempt, order } = this.query;
+    return this.#stored.order;
+  }
+
+  get #stored(): ContinuousQuery {
+    const { place, attempt } = this.query;
     const { scheduledQueries } = this.#cluster.metaState;
-    return scheduledQueries.find((query) => query.place === place && query.attempt === attempt)?.order ?? order;
+    if (this.#known?.list !== scheduledQueries) {
+      const query = scheduledQueries.find((one) => one.place === place && one.attempt === attempt) ?? this.query;
+      this.#known = { list: scheduledQueries, query };
+    }
+    return this.#known.query;
   }
 
   /** True when the request numbers approach those of the next attempt. */
@@ -80,7 +91,7 @@ export class Assignment {
   }
 
   /** Records a run as complete. Call it only after all its points are written. */
-  done(border: bigint, schedule: RunTimes, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
+  done(border: bigint, schedule: RunTimes, { output, warning, omission }: RunOutcome = {}): void {
     const { trouble: _, omission: previous, ...progress } = this.#progress;
     // A run without output has not looked at the series.
     const isOver = previous !== undefined && output !== undefined && BigInt(previous.until) < border;
@@ -95,7 +106,6 @@ export class Assignment {
       ...progress,
       last: String(border),
       next: String(schedule.after(border)),
-      skipped: progress.skipped + (isIncomplete === true ? 1 : 0),
       ...(output !== undefined && { output: { ...output, emptyRuns } }),
       ...(warning !== undefined && { error: shortened(warning) }),
       ...(reported !== undefined && { omission: { ...reported, text: shortened(reported.text) } }),
@@ -131,9 +141,46 @@ export class Assignment {
     this.#note({ ...progress, ...(border !== undefined && { firstDoubtful: String(border) }) });
   }
 
-  setSourceTtl(sourceTtlMs: number | undefined): void {
-    const { sourceTtlMs: previous, ...progress } = this.#progress;
-    if (sourceTtlMs !== previous) this.#note({ ...progress, ...(sourceTtlMs !== undefined && { sourceTtlMs }) });
+  /** Changes some fields of the progress. Undefined removes a field. */
+  update(changes: { readonly [Key in keyof ContinuousProgress]?: ContinuousProgress[Key] | undefined }): void {
+    const entries = Object.entries({ ...this.#progress, ...changes }).filter(([, value]) => value !== undefined);
+    this.#note(Object.fromEntries(entries) as ContinuousProgress);
+  }
+
+  warn(text: string): void {
+    this.update({ error: shortened(text) });
+  }
+
+  /** Records results that may be wrong, for `doctor` to report until a time. */
+  unrepaired(text: string, { start, end }: RunRange, until: bigint): void {
+    const unrepaired = { text: shortened(text), from: String(start), to: String(end), until: String(until) };
+    this.update({ unrepaired, error: unrepaired.text });
+  }
+
+  repairFailed(text: string): void {
+    this.update({ repairError: shortened(text) });
+  }
+
+  /** The windows that belong to runs before `next`, but are still to be computed. */
+  get missed(): RunRange | undefined {
+    const { missed } = this.#progress;
+    return missed && { start: BigInt(missed.from), end: BigInt(missed.to) };
+  }
+
+  get nextRefresh(): NonNullable<ContinuousQuery["refreshes"]>[number] | undefined {
+    const { refreshed = 0 } = this.#progress;
+    return this.#stored.refreshes?.find(({ number }) => number > refreshed);
+  }
+
+  /**
+   * Makes all groups reject the writes of earlier attempts, once. Otherwise a node that has lost the query could
+   * overwrite a result which this attempt has found correct, and therefore not written.
+   */
+  async fence(): Promise<void> {
+    const { changes, metaState, time } = this.#cluster;
+    if (this.fencedAt !== undefined || !supports(metaState, "repairedQueries")) return;
+    await this.numbers.write((id) => changes.fence(id));
+    this.fencedAt = time.nowTicks();
   }
 
   markFinalBefore(time: bigint): void {

@@ -1,18 +1,17 @@
-import type { ContinuousQuery } from "@ringtide/cluster";
+import type { ContinuousProgress, ContinuousQuery } from "@ringtide/cluster";
 import { Pacer, RingtideError } from "@ringtide/common";
-import { earlier, later } from "@ringtide/query";
-import { type Duration, roughTicks } from "@ringtide/sql";
+import { later } from "@ringtide/query";
+import { roughTicks } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { PatternIndex } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import type { Definition, Definitions } from "./definition.ts";
-import type { RunRange } from "./schedule.ts";
+import { type Definition, type Definitions, firstUndoneRun } from "./definition.ts";
 import { ageWhenDue } from "./waiting.ts";
 
 /** An upstream query, which writes a source of another query, and its progress. */
 export interface Upstream {
   readonly query: ContinuousQuery;
-  /** The scheduled time of its next run. */
+  /** The scheduled time of its first run that is not done. */
   readonly next: bigint;
   /**
    * The upstream query has computed all rows before this time at least once. For a reader in InfluxQL, which also reads
@@ -31,7 +30,6 @@ export class Chains {
   #targets = new PatternIndex<Definition>();
   #writers = new WeakMap<Definition, ReadonlySet<Definition>>();
   #upstream = new WeakMap<Definition, readonly Definition[]>();
-  #rewritten = new WeakMap<Definition, bigint>();
   #waits = new WeakMap<Definition, bigint>();
 
   constructor(options: SessionServiceOptions, definitions: Definitions) {
@@ -59,7 +57,8 @@ export class Chains {
       for (const definition of queries.keys())
         if (!keepsAll || !this.#queries.has(definition))
           for (const pattern of definition.writes) this.#targets.add(pattern, definition);
-      [this.#writers, this.#upstream, this.#rewritten] = [new WeakMap(), new WeakMap(), new WeakMap()];
+      this.#writers = new WeakMap();
+      this.#upstream = new WeakMap();
       this.#waits = new WeakMap();
     }
     this.#queries = queries;
@@ -81,11 +80,8 @@ export class Chains {
     return readers.some(({ reads }) => own.overlapping(reads).size > 0);
   }
 
-  /** Returns the upstream query that is furthest behind. `nextOf` returns the time of a query's next run. */
-  slowestFor(
-    definition: Definition,
-    nextOf: (query: ContinuousQuery) => bigint | string | undefined,
-  ): Upstream | undefined {
+  /** Returns the upstream query that is furthest behind. */
+  slowestFor(definition: Definition, progressOf: (query: ContinuousQuery) => ContinuousProgress): Upstream | undefined {
     let slowest: Upstream | undefined;
     for (const writer of this.#upstreamOf(definition)) {
       const { schedule, grid } = writer;
@@ -93,21 +89,13 @@ export class Chains {
       if (query === undefined) continue;
       // In InfluxQL, sources are whole measurements or policies, so a stalled query would stop unrelated ones.
       if (definition.translated !== undefined && query.progress.trouble === "lasting") continue;
-      const next = BigInt(nextOf(query) ?? schedule.first);
+      const next = firstUndoneRun(writer, progressOf(query));
       const range = schedule.rangeOf(next);
       const start = next > schedule.first && !schedule.leavesGaps ? schedule.rangeOf(next - 1n).end : range.start;
       const writtenBefore = definition.translated ? next : grid.rowsOf({ ...range, start }).start;
       if (slowest === undefined || writtenBefore < slowest.writtenBefore) slowest = { query, next, writtenBefore };
     }
     return slowest;
-  }
-
-  /** Returns the queries whose results reach a query, directly or through others, the nearest first. */
-  allUpstreamOf(definition: Definition): readonly (readonly [Definition, ContinuousQuery])[] {
-    return Array.from(this.#ancestorsOf(definition)).flatMap((writer) => {
-      const query = this.#queries.get(writer);
-      return query === undefined ? [] : [[writer, query] as const];
-    });
   }
 
   /** The longest wait of a run, in ticks, while all queries are on time. Aligned windows make it shorter. */
@@ -120,43 +108,6 @@ export class Chains {
     const wait = later(delays.reduce(later, 0n) - roughTicks(definition.timing.endBefore, precision), 0n);
     this.#waits.set(definition, wait);
     return wait;
-  }
-
-  /**
-   * Returns the range of a run, extended by the rows that upstream queries may have corrected since the previous run,
-   * so that late rows at the start of a chain reach its end.
-   */
-  rangeOf(definition: Definition, border: bigint): RunRange {
-    const { schedule, grid } = definition;
-    const range = schedule.rangeOf(border);
-    const corrected = this.#correctedTicks(definition);
-    if (corrected === 0n) return range;
-    const from = grid.rowsOf(schedule.rangeOf(border - 1n)).readEnd - corrected;
-    return { ...range, start: earlier(range.start, later(from, schedule.rangeOf(schedule.first).start)) };
-  }
-
-  /** How far before their `writtenBefore` the upstream queries may rewrite rows. */
-  #correctedTicks(definition: Definition): bigint {
-    if (definition.inexactness !== undefined || definition.translated !== undefined) return 0n;
-    return this.#upstreamOf(definition).reduce((most, writer) => later(most, this.#rewrittenTicks(writer)), 0n);
-  }
-
-  #rewrittenTicks(definition: Definition): bigint {
-    const known = this.#rewritten.get(definition);
-    if (known !== undefined) return known;
-    const { every, startBefore, endBefore, clock } = definition.timing;
-    const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, this.#options.precision));
-    const step = ticks(definition.groupBy?.step);
-    const corrected = this.#correctedTicks(definition);
-    const overlap = later(ticks(startBefore) - ticks(endBefore) - ticks(every), corrected > 0n ? corrected + step : 0n);
-    // Days, months and hours on the local clock may be longer than their nominal length.
-    const margin =
-      clock !== undefined || [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined)
-        ? overlap / 8n
-        : 0n;
-    const rewritten = overlap > 0n ? overlap + step + margin : 0n;
-    this.#rewritten.set(definition, rewritten);
-    return rewritten;
   }
 
   /** Returns the queries to wait for, except those in a cycle (which earlier releases accepted). */

@@ -3,6 +3,7 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_SQL_LENGTH,
   type NodeStatus,
+  requireFeature,
   requireWritable,
 } from "@ringtide/cluster";
 import {
@@ -30,9 +31,10 @@ import { versionedDefinition } from "../stored-texts.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
-import { FEEDS_ITSELF, notesOnIntegral, notesOnValueGroups } from "./inexactness.ts";
-import { type QueryParts, QueryRuns } from "./query-runs.ts";
-import type { RunParts } from "./run.ts";
+import { expiryReaders } from "./expiry-readers.ts";
+import { FEEDS_ITSELF, notesOnIntegral } from "./inexactness.ts";
+import { QueryRuns } from "./query-runs.ts";
+import type { QueryParts, RunParts } from "./run.ts";
 import type { Runner } from "./runner.ts";
 import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
@@ -66,6 +68,7 @@ export class ContinuousQueries {
         return definition instanceof RingtideError ? undefined : textsOf([...definition.reads, ...definition.writes]);
       },
     });
+    options.cluster.changes.addReaders(expiryReaders(options, definitions));
     runner.register("continuous query", new QueryRuns(options, this.#parts, runner));
   }
 
@@ -121,7 +124,6 @@ export class ContinuousQueries {
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }).map(plainNote),
       ...distinctNotes(levelsOf(statement.body.select).flatMap(notesOnIntegral).map(plainNote)),
-      ...notesOnValueGroups(statement, this.#options.precision).map(plainNote),
       ...chainNotes.map(plainNote),
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster).map(plainNote),
     ];
@@ -130,7 +132,7 @@ export class ContinuousQueries {
 
   /** Creates a query in InfluxQL, unless it exists with the same text. Returns warnings. */
   async createTranslated(
-    { principal }: Session,
+    { principal }: Pick<Session, "principal">,
     asked: Required<Pick<ContinuousDefinition, "name" | "database" | "sql">>,
   ): Promise<readonly string[]> {
     const { cluster } = this.#options;
@@ -196,8 +198,12 @@ export class ContinuousQueries {
     return [...notes.values().take(MAX_TTL_NOTES), ...rest];
   }
 
-  /** Names the queries whose results may include points that were deleted at or below these paths. */
-  async notesOnDeletion(session: Session, paths: readonly PathPattern[]): Promise<readonly string[]> {
+  /** Names the queries that read points which were deleted at or below these paths. */
+  async notesOnDeletion(
+    session: Session,
+    paths: readonly PathPattern[],
+    mayBeTrim: boolean,
+  ): Promise<readonly string[]> {
     const { cluster, clock } = this.#options;
     const pacer = new Pacer(clock);
     const deleted = new PatternIndex<true>();
@@ -212,8 +218,54 @@ export class ContinuousQueries {
     }
     if (names.size === 0) return [];
     return [
-      `past results of continuous queries may include the deleted points (${listed(Array.from(names), MAX_LISTED)}). To correct them, delete those windows and run the query's SELECT INTO for their time range`,
+      `continuous queries read these series (${listed(Array.from(names), MAX_LISTED)}): ${mayBeTrim ? "if the deletion has left a series no earlier point, they keep their results, and otherwise they" : "they"} recompute the affected windows, unless those are final`,
     ];
+  }
+
+  /** Queues a repair of the windows that overlap a range. */
+  async refresh(
+    session: Session,
+    id: RequestId | undefined,
+    { name, from, to }: { readonly name: string; readonly from: bigint; readonly to: bigint },
+    sql: string,
+  ): Promise<{ readonly affected: number; readonly notes: readonly Note[] }> {
+    const { cluster } = this.#options;
+    const { chains, definitions } = this.#parts;
+    if (from >= to) throw new RingtideError("SQL_SEMANTIC", "the range to refresh is empty: FROM must be before TO");
+    const { order } = await this.#requireToRepair(session, name, sql);
+    const definition = definitions.of(order);
+    if (definition instanceof RingtideError) throw definition;
+    await chains.follow();
+    const inexactness = definition.inexactness ?? (chains.feedsItself(definition) ? FEEDS_ITSELF : undefined);
+    if (inexactness !== undefined)
+      throw new RingtideError(
+        "SQL_SEMANTIC",
+        `continuous query ${name} cannot be refreshed, because it ${inexactness}`,
+      );
+    const command = { kind: "refreshQuery", name, created: order.created, from: String(from), to: String(to) } as const;
+    const { affected } = await cluster.coordinator.writeMeta(id, command);
+    const note = "the windows are recomputed in the background: SHOW CONTINUOUS QUERIES has a note until they are done";
+    return { affected, notes: [plainNote(note)] };
+  }
+
+  async alter(
+    session: Session,
+    id: RequestId | undefined,
+    name: string,
+    repairs: boolean,
+    sql: string,
+  ): Promise<number> {
+    const { created } = (await this.#requireToRepair(session, name, sql)).order;
+    const command = { kind: "alterQuery", name, created, repairs } as const;
+    return (await this.#options.cluster.coordinator.writeMeta(id, command)).affected;
+  }
+
+  async #requireToRepair(session: Session, name: string, sql: string): Promise<ContinuousQuery> {
+    const query = await this.access.requireManage(session, name, sql);
+    if (query === undefined)
+      throw new RingtideError("CONTINUOUS_QUERY_NOT_FOUND", `there is no continuous query ${name}`);
+    await requireFeature(this.#options.cluster, "repairedQueries", "continuous queries can be refreshed and altered");
+    return query;
   }
 
   drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
@@ -234,6 +286,15 @@ export class ContinuousQueries {
     );
     const rows = showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
     const notes = omissions.length === 0 ? [] : [listed(omissions, MAX_LISTED)];
+    const named = (test: (state: ContinuousState) => boolean) =>
+      listed(
+        shown.filter(test).map(({ name }) => name),
+        MAX_LISTED,
+      );
+    const refreshing = named(({ isRefreshing }) => isRefreshing);
+    if (refreshing !== "") notes.push(`REFRESH is not done yet for ${refreshing}`);
+    const unrepairing = named(({ withoutRepair }) => withoutRepair);
+    if (unrepairing !== "") notes.push(`WITHOUT REPAIR is set for ${unrepairing}`);
     return { ...rows, notes: [...notes, ...this.access.notesOnHidden(session)].map(plainNote) };
   }
 

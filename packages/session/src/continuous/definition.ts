@@ -1,5 +1,6 @@
-import type { ContinuousDefinition } from "@ringtide/cluster";
-import { asRingtideError, assert, type RingtideError, splitPath } from "@ringtide/common";
+import type { ContinuousDefinition, ContinuousProgress } from "@ringtide/cluster";
+import { asRingtideError, assert, type Precision, type RingtideError, splitPath } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
 import type { Duration } from "@ringtide/sql";
 import {
   type CreateContinuousQueryStatement,
@@ -7,6 +8,7 @@ import {
   type ParseOptions,
   parseStored,
   resultWindowsOf,
+  roughTicks,
 } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
@@ -16,9 +18,11 @@ import { upgradedDefinition } from "../stored-texts.ts";
 import type { TranslatedQuery, Translator } from "../translator.ts";
 import { type Dependence, dependencesOf } from "./dependences.ts";
 import { inexactnessOf } from "./inexactness.ts";
+import { OWN_WINDOWS, type Reach, reachOf } from "./reach.ts";
 import { ResampleSchedule } from "./resample-schedule.ts";
 import { ClockGrid, type RowGrid, rowGridOf } from "./row-grid.ts";
-import { Schedule } from "./schedule.ts";
+import { type RunRange, Schedule } from "./schedule.ts";
+import { type Division, divisionOf } from "./units.ts";
 
 export type Definition = SqlDefinition | TranslatedDefinition;
 
@@ -26,6 +30,7 @@ export interface SqlDefinition extends BaseDefinition {
   readonly statement: CreateContinuousQueryStatement;
   readonly translated?: undefined;
   readonly schedule: Schedule;
+  readonly division: Division;
 }
 
 /** A query in InfluxQL. */
@@ -33,6 +38,8 @@ export interface TranslatedDefinition extends BaseDefinition {
   readonly statement?: undefined;
   readonly translated: TranslatedQuery;
   readonly schedule: ResampleSchedule;
+  /** Its keys depend on the tags that exist. See `divisionOfTranslated`. */
+  readonly division?: undefined;
 }
 
 interface BaseDefinition extends QueryPaths {
@@ -42,6 +49,7 @@ interface BaseDefinition extends QueryPaths {
   readonly dialect: Dialect;
   /** The earlier values that its rows depend on. */
   readonly dependences: readonly Dependence[];
+  readonly reach: Reach;
   /** Why its runs cannot reproduce its SELECT over the whole period, with advice. Undefined if they can. */
   readonly inexactness: string | undefined;
 }
@@ -74,6 +82,10 @@ export class Definitions {
     return definition;
   }
 
+  isParsed(order: ContinuousDefinition): boolean {
+    return this.#known.has(order);
+  }
+
   needsQuotedNames(sql: string, zone: string, { syntax }: Dialect): boolean {
     return needsQuotedNames(sql, { ...this.#options, zone, syntax });
   }
@@ -100,6 +112,7 @@ export class Definitions {
       reads: sources.flatMap(seriesBelow),
       writes: targets.flatMap(seriesBelow),
       dependences: [],
+      reach: { ...OWN_WINDOWS, repeatsRuns: translated.dependsOnRun },
       inexactness: undefined,
     };
   }
@@ -113,6 +126,7 @@ export class Definitions {
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const body = { ...statement.body, ignoresQuotes: order.ignoresQuotes === true };
     const schedule = new Schedule(statement, BigInt(created), options);
+    const dependences = dependencesOf(statement, dialect);
     return {
       statement: { ...statement, body },
       dialect,
@@ -121,7 +135,9 @@ export class Definitions {
       timing: statement,
       groupBy: resultWindowsOf(statement.body.select),
       grid: rowGridOf(statement, schedule, options),
-      dependences: dependencesOf(statement, dialect),
+      dependences,
+      reach: reachOf(statement.body.select, dependences),
+      division: divisionOf(statement.body, dialect.rules),
       inexactness: inexactnessOf(statement, schedule, options.precision),
     };
   }
@@ -133,6 +149,41 @@ function seriesBelow(path: string): readonly Pattern[] {
     [...nodes, "*"],
     [...nodes, "**", "*"],
   ];
+}
+
+/** Returns the range in which the windows of a run end. A run of InfluxQL may include a window that has not ended. */
+export function rangeOfRun({ translated, schedule }: Definition, border: bigint): RunRange {
+  return translated === undefined ? schedule.rangeOf(border) : schedule.windowsOf(schedule.upTo(border));
+}
+
+/** Returns the time from which the windows of a run are not complete in an earlier one. */
+export function firstNewTime({ schedule, translated }: Definition, border: bigint): bigint {
+  return translated === undefined ? schedule.rangeOf(border - 1n).end : schedule.incompleteFrom(border);
+}
+
+/** Returns the range of the windows that the runs in [from, to) add. */
+export function rangeOfRuns(definition: Definition, from: bigint, to: bigint): RunRange {
+  const start = from <= definition.schedule.first ? rangeOfRun(definition, from).start : firstNewTime(definition, from);
+  return { start, end: rangeOfRun(definition, to - 1n).end };
+}
+
+/** Returns the range of all runs before `next`. It is empty before the first run. */
+export function writtenRangeOf(definition: Definition, next: bigint = definition.schedule.first): RunRange {
+  const { first } = definition.schedule;
+  const { start } = rangeOfRun(definition, first);
+  return { start, end: next > first ? rangeOfRun(definition, next - 1n).end : start };
+}
+
+/** Returns the distance between two windows, or without windows between two runs. */
+export function windowTicksOf({ groupBy, timing }: Definition, precision: Precision): bigint {
+  return roughTicks(groupBy?.step ?? timing.every, precision);
+}
+
+/** Returns the first run that has not written its results. It precedes `next` while missed runs are made up. */
+export function firstUndoneRun({ schedule }: Definition, { next, missed }: ContinuousProgress): bigint {
+  const scheduled = BigInt(next ?? schedule.first);
+  if (missed === undefined) return scheduled;
+  return earlier(scheduled, later(schedule.firstReading(BigInt(missed.from)), schedule.first));
 }
 
 /** Returns the time that `Upstream.writtenBefore` must reach before a run can start. */

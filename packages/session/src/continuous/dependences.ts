@@ -136,6 +136,17 @@ export function isAggregating({ items }: SelectStatement): boolean {
   return items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
 }
 
+/** Functions that can return a value where their first series is null. */
+export const TAKING_NULL: ReadonlySet<string> = new Set(["case", "coalesce", "concat", "or", "and", "is null"]);
+
+/** True if the rows of one device or tag set depend on others, through a reference series or OVER. */
+export function readsOtherDevices(expressions: readonly Expression[]): boolean {
+  return (
+    expressions.flatMap(seriesIn).some(({ isReference }) => isReference) ||
+    expressions.flatMap(callsIn).some((call) => call.function === "over")
+  );
+}
+
 /** Returns all calls in an expression, outermost first. */
 export function callsIn(expression: Expression): readonly Call[] {
   return expression.kind === "call" ? [expression, ...expression.inputs.flatMap(callsIn)] : [];

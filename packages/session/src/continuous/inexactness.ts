@@ -53,18 +53,6 @@ export function notesOnIntegral({ items, having }: SelectStatement): readonly st
   ];
 }
 
-/** A run overwrites points, but cannot delete those of a group that late rows have emptied. */
-export function notesOnValueGroups(
-  { body, every, startBefore, endBefore }: CreateContinuousQueryStatement,
-  precision: Precision,
-): readonly string[] {
-  const ticks = (span: Duration) => roughTicks(span, precision);
-  if (!levelsOf(body.select).some(hasValueGroups) || ticks(startBefore) - ticks(endBefore) <= ticks(every)) return [];
-  return [
-    "if a late key moves all rows of a group to another one, the emptied group keeps its earlier result, so they count twice: to wait for late rows instead of recomputing, use a RANGE as long as EVERY, such as RANGE 2h, 1h",
-  ];
-}
-
 /** A run does not know the groups that have no rows in its range. */
 function inexactGroups(select: SelectStatement): string | undefined {
   const comparesWindows = expressionsOf(select)

@@ -16,9 +16,9 @@ import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partiti
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { SqlDefinition } from "./definition.ts";
-import { callsIn, type Dependence, selecting } from "./dependences.ts";
+import { callsIn, type Dependence, selecting, TAKING_NULL } from "./dependences.ts";
+import type { ColumnHorizons } from "./horizons.ts";
 import { type RunRows, timeIs } from "./row-grid.ts";
-import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
 
 /** Admits a query in the run's session. `read` gets it with the run's settings, and starts it. */
 export type Ask = <T>(
@@ -31,8 +31,7 @@ interface LookBackParts {
   readonly definition: SqlDefinition;
   readonly ask: Ask;
   readonly rows: RunRows;
-  /** No earlier run has written the rows from this time on. */
-  readonly newFrom: bigint;
+  readonly horizons: ColumnHorizons;
   /** How many ticks before the rows the search may read. Undefined means unlimited. */
   readonly limit: bigint | undefined;
 }
@@ -40,7 +39,7 @@ interface LookBackParts {
 /** Where a query must start reading for its rows to be correct from a given time on. */
 export interface Beginning {
   readonly from: bigint;
-  /** For each scope of `SourceExpiry`, the time before which rows may depend on expired points. */
+  /** For each scope of `ColumnHorizons`, the time before which rows may depend on removed points. */
   readonly rightFrom: ReadonlyMap<string, bigint>;
 }
 
@@ -56,7 +55,7 @@ interface Seen {
   first: bigint | undefined;
   /** True if the run's rows need its earlier value. */
   isNeeded: boolean;
-  /** True if it has a value in a partly expired window. */
+  /** True if it has a value in a window that starts before its horizon. */
   isPartial: boolean;
 }
 
@@ -70,10 +69,6 @@ interface Lacking {
 const GROWTH = 8n;
 /** The limit on queries per search, since nested functions multiply them. */
 const MAX_QUERIES = 100;
-/** The run reads shortly after the search, when slightly more has expired. */
-export const EXPIRY_MARGIN_MS = 250;
-/** Functions that can return a value where their first series is null. */
-const TAKING_NULL: ReadonlySet<string> = new Set(["case", "coalesce", "concat", "or", "and", "is null"]);
 
 /**
  * Finds how far before its rows a run must read, for functions such as `difference` and for FILL(previous). It queries
@@ -86,25 +81,21 @@ export class LookBack {
   /** True if the search gave up on a value beyond its limits. */
   hasGivenUp = false;
   readonly #parts: LookBackParts;
-  readonly #expiry: SourceExpiry;
   #queries = 0;
   /** True if the series are too many to align them by time. The first query decides it. */
   #isFleet: boolean | undefined;
 
   constructor(parts: LookBackParts) {
     this.#parts = parts;
-    this.#expiry = new SourceExpiry(parts.definition, parts.options);
     this.earliest = parts.rows.start;
   }
 
   find(): Promise<Beginning> {
-    const { definition, rows, options } = this.#parts;
-    const { dependences, reads } = definition;
-    if (dependences[0]?.fill?.isBuiltIn !== true) return this.#beginning(dependences, rows.start);
-    // The built-in search is cheaper, but it would also use the value of a partly expired window.
-    const edge = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
-    const isNearExpiry = edge !== undefined && edge > rows.start - GROWTH * (rows.readEnd - rows.start);
-    return this.#beginning(isNearExpiry ? dependences : [], rows.start);
+    const { definition, rows, horizons } = this.#parts;
+    const { dependences } = definition;
+    // The built-in search is cheaper, but it does not tell whether the value that it needs may have been removed.
+    const isBuiltIn = dependences[0]?.fill?.isBuiltIn === true && horizons.horizons.highest === undefined;
+    return this.#beginning(isBuiltIn ? [] : dependences, rows.start);
   }
 
   async #beginning([dependence, ...inner]: readonly Dependence[], start: bigint): Promise<Beginning> {
@@ -136,24 +127,22 @@ export class LookBack {
     }
   }
 
-  /** Adds the scopes whose earlier value may have expired. Their first rows must not overwrite correct results. */
-  #addExpired(result: Map<string, bigint>, fill: Dependence["fill"], lacking: readonly Seen[]): void {
-    const { newFrom, rows } = this.#parts;
-    for (const { scope, edge, first, isPartial } of lacking) {
-      // FILL writes nothing where it finds no value.
-      if (edge === undefined || (fill !== undefined && !isPartial)) continue;
+  /** Adds the scopes whose earlier value may have been removed. Their first rows must not replace correct results. */
+  #addRemoved(result: Map<string, bigint>, fill: Dependence["fill"], lacking: readonly Seen[]): void {
+    const { rows } = this.#parts;
+    for (const { scope, edge, first } of lacking) {
+      if (edge === undefined) continue;
       const after = first === undefined ? rows.end : first + 1n;
-      // The series may simply be new, so its first rows are still written once.
-      const from = isPartial && fill === undefined ? after : earlier(after, newFrom);
+      const from = fill?.reach === undefined ? after : earlier(after, edge + fill.reach);
       result.set(scope, later(from, result.get(scope) ?? from));
     }
   }
 
-  /** A moving average that reaches back to expired points is written once, but never recomputed. */
-  #addExpiredMeans(result: Map<string, bigint>, durationTicks: bigint, columns: readonly Seen[]): void {
+  /** The same goes for a moving average that reaches back before a horizon. */
+  #addRemovedMeans(result: Map<string, bigint>, durationTicks: bigint, columns: readonly Seen[]): void {
     for (const { scope, edge } of columns) {
       if (edge === undefined) continue;
-      const from = earlier(edge + durationTicks, this.#parts.newFrom);
+      const from = edge + durationTicks;
       result.set(scope, later(from, result.get(scope) ?? from));
     }
   }
@@ -174,8 +163,8 @@ export class LookBack {
     const finishOpen = (): void => {
       for (const [device, columns] of open) {
         const lacking = columns.filter(({ isNeeded, first = start }) => isNeeded && first >= start);
-        this.#addExpired(result.rightFrom, fill, lacking);
-        if (durationTicks > 0n) this.#addExpiredMeans(result.rightFrom, durationTicks, columns);
+        this.#addRemoved(result.rightFrom, fill, lacking);
+        if (durationTicks > 0n) this.#addRemovedMeans(result.rightFrom, durationTicks, columns);
         const findable = lacking.filter(({ isPartial }) => !isPartial).map(({ series }) => series);
         if (findable.length > 0) result.findable.set(device, findable);
       }
@@ -185,7 +174,7 @@ export class LookBack {
     await this.#read(query, (batch, device, sources) => {
       // Except with GROUP BY TAGS, the rows of a partition are adjacent, so only the current one needs entries.
       if (!open.has(device) && select.groupByTags === undefined) finishOpen();
-      const columns = open.get(device) ?? sources.columns.map((column) => this.#unseen(device, column, sources));
+      const columns = open.get(device) ?? sources.columns.map((column) => this.#unseen(device, column));
       open.set(device, columns);
       const needing = rowsWithin(batch, { start, end });
       const parts = new Map<string, readonly [ColumnBatch, ColumnBatch]>();
@@ -207,9 +196,10 @@ export class LookBack {
     return result;
   }
 
-  #unseen(device: string | undefined, column: SourcedColumn, sources: ResultSources): Seen {
-    const scope = this.#expiry.scopeOf(device, column);
-    const edge = this.#expiry.edgeOf(scope, sources, EXPIRY_MARGIN_MS);
+  #unseen(device: string | undefined, column: SourcedColumn): Seen {
+    const { horizons } = this.#parts;
+    const scope = horizons.scopeOf(device, column);
+    const edge = horizons.edgeOf(scope);
     return {
       series: column.series,
       scope,

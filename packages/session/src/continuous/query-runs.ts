@@ -1,21 +1,27 @@
-import { EARLIEST_CLOCK_MS, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
-import { earlier } from "@ringtide/query";
+import { EARLIEST_CLOCK_MS, RingtideError, supports, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
+import { formatTimestamp } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
-import type { Assignment } from "./assignment.ts";
-import type { Chains } from "./chains.ts";
-import { type Definition, type Definitions, neededBefore } from "./definition.ts";
-import { LateRowChecks } from "./late-rows.ts";
-import { reviseEarlierWindows } from "./revisions.ts";
-import { computeRun, type RunParts } from "./run.ts";
+import type { Assignment, RunOutcome } from "./assignment.ts";
+import type { Upstream } from "./chains.ts";
+import { type Definition, firstNewTime, neededBefore, rangeOfRun, rangeOfRuns } from "./definition.ts";
+import { firstUnexpiredTime, isMovedHorizon, NO_HORIZONS, readHorizons } from "./horizons.ts";
+import { Repairs } from "./repairs.ts";
+import { computeRun, type QueryParts } from "./run.ts";
 import { type Job, type JobKind, LOOK_EVERY_MS, type Runner } from "./runner.ts";
-import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
+import { expiredBefore, longestTtlMs, shortestTtl } from "./source-ttl.ts";
 import { computeTranslatedRun } from "./translated-run.ts";
 import { UpstreamProgress } from "./upstream-progress.ts";
 import { endOfWait } from "./waiting.ts";
 
-export interface QueryParts extends RunParts {
-  readonly definitions: Definitions;
-  readonly chains: Chains;
+/** What the runs of one attempt share. */
+interface Attempt {
+  readonly assignment: Assignment;
+  readonly repairs: Repairs;
+  /** True once a run has computed its whole range. From then on, repairs keep the earlier part of each range correct. */
+  hasRun: boolean;
+  /** The latest run that has begun to write. */
+  tried: bigint | undefined;
 }
 
 interface ReadyRun {
@@ -26,6 +32,9 @@ interface ReadyRun {
 
 /** A run that waits for an upstream query rechecks after a tenth of its wait so far, but at least this often. */
 const LONGEST_WAIT_MS = 5000;
+
+/** A query that is behind by no more runs executes them in order. */
+const MAX_ORDERED_RUNS = 2;
 
 /** Decides which run of a continuous query is next, waits for its sources, and computes it. */
 export class QueryRuns implements JobKind {
@@ -48,61 +57,99 @@ export class QueryRuns implements JobKind {
   jobOf(assignment: Assignment): Job | RingtideError {
     const definition = this.#parts.definitions.of(assignment.query.order);
     if (definition instanceof RingtideError) return definition;
-    const lateRows = new LateRowChecks(this.#options, this.#parts);
-    return { schedule: definition.schedule, run: (now) => this.#runAsOwner(assignment, lateRows, now) };
+    const repairs = new Repairs(this.#options, this.#parts, assignment, this.#runner);
+    const attempt = { assignment, repairs, hasRun: false, tried: undefined };
+    return { schedule: definition.schedule, repairs, run: (now) => this.#runAsOwner(attempt, now) };
   }
 
-  async #runAsOwner(assignment: Assignment, lateRows: LateRowChecks, now: bigint): Promise<void> {
-    const { order } = assignment;
+  async #runAsOwner(attempt: Attempt, now: bigint): Promise<void> {
+    const { order } = attempt.assignment;
     // `Chains` knows a query by the parsed form of its current definition.
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     try {
-      await this.#run(assignment, definition, lateRows, now);
+      await this.#run(attempt, definition, now);
     } catch (error) {
       // The former owner may have been dropped during the run, which the new one then repeats.
-      if (assignment.order.user === order.user) throw error;
+      if (attempt.assignment.order.user === order.user && !isMovedHorizon(error)) throw error;
     }
   }
 
-  async #run(assignment: Assignment, definition: Definition, lateRows: LateRowChecks, now: bigint): Promise<void> {
-    const { schedule } = definition;
+  async #run(attempt: Attempt, definition: Definition, now: bigint): Promise<void> {
+    const { assignment, repairs } = attempt;
     // A run that is still waiting need not contact the meta leader.
-    if (assignment.waitsSinceMs !== undefined && (await this.#readyRun(assignment, definition, now)) === undefined)
-      return;
+    if (assignment.waitsSinceMs !== undefined && (await this.#readyRun(attempt, definition, now)) === undefined) return;
     if (!(await this.#runner.confirm(assignment)) || this.isPaused) return;
-    const ready = await this.#readyRun(assignment, definition, now);
+    await assignment.fence();
+    const ready = await this.#readyRun(attempt, definition, now);
     if (ready === undefined) return;
-    const { border, isEarly } = ready;
-    if (definition.translated !== undefined) {
-      const run = { assignment, definition, border, isEarly };
-      return assignment.done(border, schedule, await computeTranslatedRun(this.#options, this.#parts, run));
-    }
-    const range = this.#parts.chains.rangeOf(definition, border);
-    const run = { assignment, definition, border, range, isEarly };
-    const revision = await reviseEarlierWindows(this.#options, this.#parts, run);
-    const outcome = await computeRun(this.#options, this.#parts, run);
-    const warning = [revision.omitted, outcome.warning ?? revision.warning, await lateRows.check(run)]
-      .filter((text) => text !== undefined)
-      .join("; ");
-    assignment.done(border, schedule, warning === "" ? outcome : { ...outcome, warning });
+    const { border } = ready;
+    await repairs.beforeRun(border);
+    // An earlier try may have written results that this one does not have, and only a repair removes those.
+    const isRepeated =
+      this.#canRepair(attempt) && (border <= (assignment.fencedAt ?? border) || border === attempt.tried);
+    attempt.tried = border;
+    const outcome = await this.#compute(attempt, definition, ready, isRepeated);
+    const range = rangeOfRun(definition, border);
+    if (isRepeated) repairs.addMissed({ start: later(range.start, firstNewTime(definition, border)), end: range.end });
+    attempt.hasRun = repairs.isActive;
+    assignment.done(border, definition.schedule, outcome);
+    repairs.afterRun(range);
+  }
+
+  #canRepair({ repairs }: Attempt): boolean {
+    return supports(this.#options.cluster.metaState, "repairedQueries") && repairs.isPossible;
+  }
+
+  async #compute(
+    { assignment, repairs, hasRun }: Attempt,
+    definition: Definition,
+    { border, isEarly }: ReadyRun,
+    isRepeated: boolean,
+  ): Promise<RunOutcome> {
+    const options = this.#options;
+    const { grid, reads, reach, timing } = definition;
+    const whole = rangeOfRun(definition, border);
+    // With DISCARD, the range may have windows that no run has computed.
+    const start = firstNewTime(
+      definition,
+      timing.discards ? definition.schedule.after(assignment.last ?? border - 1n) : border,
+    );
+    const added = { start: later(start, whole.start), end: whole.end };
+    const unexpired = earlier(firstUnexpiredTime(options, definition, assignment.order.created), added.start);
+    const omitsOverlap = hasRun && repairs.isActive && !reach.repeatsRuns;
+    const range = omitsOverlap ? added : { start: later(whole.start, unexpired), end: whole.end };
+    const rows = grid.rowsOf(range);
+    const firstNew = grid.rowsOf(added).start;
+    const newFrom = isRepeated ? rows.end : firstNew;
+    const expired = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
+    const mayHaveExpired = expired !== undefined && expired > firstNew;
+    const needsHorizons = rows.start < rows.end && (newFrom > rows.start || mayHaveExpired);
+    const horizons = needsHorizons ? await readHorizons(options, reads, assignment.over.signal) : NO_HORIZONS;
+    const run = { assignment, border, range, newFrom, horizons, isEarly: isEarly && !repairs.isActive };
+    const outcome = await (definition.translated === undefined
+      ? computeRun(options, this.#parts, { ...run, definition })
+      : computeTranslatedRun(options, this.#parts, { ...run, definition }));
+    if (!mayHaveExpired || firstNew >= earlier(horizons.highest ?? firstNew, rows.end)) return outcome;
+    const since = formatTimestamp(firstNew, options.precision, assignment.order.zone);
+    const note = `the window at ${since} was computed after its start had expired: give the source a longer TTL`;
+    return { ...outcome, warning: outcome.warning === undefined ? note : `${note}; ${outcome.warning}` };
   }
 
   /** Returns the next run if it is due, and its input is either written upstream or about to expire. */
-  async #readyRun(assignment: Assignment, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
-    const { schedule, timing } = definition;
+  async #readyRun(attempt: Attempt, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
+    const { assignment } = attempt;
+    const { schedule } = definition;
     await this.#parts.chains.follow();
     const slowest = this.#upstream.slowestFor(definition);
     const earliest = ticksOf(EARLIEST_CLOCK_MS, this.#options.precision);
     // A query that was created in 1970 would otherwise write decades of empty windows.
     if ((assignment.next ?? schedule.first) < earliest && now >= earliest)
       assignment.skipTo(schedule.upTo(now), schedule, "the clock was not set when they were scheduled");
-    if (timing.discards) {
-      // The newest due run might never be ready, because its sources are always written slightly later.
-      const ready = slowest === undefined ? now : schedule.firstReading(slowest.writtenBefore) - 1n;
-      assignment.skipTo(schedule.upTo(earlier(now, ready)), schedule);
-    }
-    this.#skipExpired(assignment, definition, now);
+    const newest = newestReadyRun(definition, slowest, now);
+    if (definition.timing.discards) assignment.skipTo(newest, schedule);
+    if (this.#canRepair(attempt)) this.#postponeMissed(attempt, definition, newest);
+    else this.#skipExpired(assignment, definition, now);
     const border = assignment.next ?? schedule.first;
     if (border > now) return undefined;
     if (slowest === undefined || slowest.writtenBefore >= neededBefore(definition, border)) {
@@ -123,6 +170,15 @@ export class QueryRuns implements JobKind {
     return undefined;
   }
 
+  /** The present comes first. A repair then makes up the missed runs, many at a time. */
+  #postponeMissed({ assignment, repairs }: Attempt, definition: Definition, newest: bigint): void {
+    const { schedule } = definition;
+    const { next = schedule.first, progress } = assignment;
+    if (progress.trouble === "lasting" || schedule.runsBetween(next, newest) <= MAX_ORDERED_RUNS) return;
+    repairs.addMissed(rangeOfRuns(definition, next, newest));
+    assignment.update({ next: String(newest) });
+  }
+
   /** Skips the runs in which every window has lost rows to a TTL or, in InfluxQL, all its rows. */
   #skipExpired(assignment: Assignment, { schedule, grid, reads, translated }: Definition, now: bigint): void {
     const edge = expiredBefore(longestTtlMs(reads, this.#options.cluster), this.#options);
@@ -130,4 +186,11 @@ export class QueryRuns implements JobKind {
     const living = schedule.firstReading(translated ? edge : grid.lastTimeOfFirstFrom(edge));
     assignment.skipTo(living <= now ? living : schedule.after(now), schedule, "their source rows had expired");
   }
+}
+
+/** The newest due run might never be ready, because its sources are always written slightly later. */
+function newestReadyRun({ schedule, translated }: Definition, slowest: Upstream | undefined, now: bigint): bigint {
+  if (slowest === undefined) return schedule.upTo(now);
+  const blocked = translated === undefined ? schedule.firstReading(slowest.writtenBefore) : slowest.writtenBefore;
+  return schedule.upTo(earlier(now, blocked - 1n));
 }

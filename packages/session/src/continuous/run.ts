@@ -1,10 +1,11 @@
-import { hasCode, listed, TICKS_PER_MS } from "@ringtide/common";
-import { type DialectRules, earlier, later, noteText, type SeriesOptions, usesHeldValues } from "@ringtide/query";
-import { formatTimestamp, hasKeyedTargets, levelsOf } from "@ringtide/sql";
+import { hasCode, listed, supports, TICKS_PER_MS } from "@ringtide/common";
+import { type DialectRules, earlier, later, noteText, type SeriesOptions } from "@ringtide/query";
+import { formatTimestamp, type SelectIntoStatement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { needsToCopy } from "../access/needs.ts";
 import { expiredNote } from "../expired-rows.ts";
-import type { IntoOutcome, OnTargets, SelectInto } from "../into/select-into.ts";
+import type { Computed, IntoOutcome, SelectInto } from "../into/select-into.ts";
+import type { RangeOf } from "../into/targets.ts";
 import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
@@ -12,12 +13,16 @@ import type { StatementRequest } from "../requests.ts";
 import { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
-import type { Definition, SqlDefinition } from "./definition.ts";
+import type { Chains } from "./chains.ts";
+import type { Comparison } from "./comparison.ts";
+import type { Definition, Definitions, SqlDefinition } from "./definition.ts";
 import { hasNoTime } from "./dependences.ts";
-import { type Ask, type Beginning, EXPIRY_MARGIN_MS, LookBack } from "./look-back.ts";
-import type { RunRows } from "./row-grid.ts";
+import { type FinalityOf, finalityOfTargets } from "./finality.ts";
+import { ColumnHorizons, type Horizons } from "./horizons.ts";
+import { type Ask, LookBack } from "./look-back.ts";
+import { firstHeldTimes } from "./neighbors.ts";
 import type { RunRange } from "./schedule.ts";
-import { SourceExpiry, trackSourceTtl } from "./source-ttl.ts";
+import type { Read } from "./source-reads.ts";
 
 export interface RunParts {
   readonly guard: Guard;
@@ -25,18 +30,24 @@ export interface RunParts {
   readonly into: SelectInto;
 }
 
-export interface Run {
-  readonly assignment: Assignment;
-  readonly definition: SqlDefinition;
-  readonly border: bigint;
-  readonly range: RunRange;
-  /** True if the run stopped waiting for an upstream query. */
-  readonly isEarly: boolean;
+export interface QueryParts extends RunParts {
+  readonly definitions: Definitions;
+  readonly chains: Chains;
 }
 
-interface ComputedRun extends RunOutcome {
-  /** Some target has kept its earlier results before this time, because their source rows may have expired. */
-  readonly keptBefore?: bigint;
+export interface Run<Kind extends Definition> {
+  readonly assignment: Assignment;
+  readonly definition: Kind;
+  readonly border: bigint;
+  readonly range: RunRange;
+  /** Earlier rows may have results, which are replaced only if they are not final. */
+  readonly newFrom: bigint;
+  /** Read before the rows. */
+  readonly horizons: Horizons;
+  /** True if the run stopped waiting for an upstream query, and will not be repaired. */
+  readonly isEarly: boolean;
+  /** Set if the run is a slice of a repair. */
+  readonly repair?: { readonly within: readonly string[] | undefined; readonly comparison: Comparison };
 }
 
 /** If a run exceeds the query limits after looking back this many times its own range, the next try looks back less. */
@@ -45,40 +56,39 @@ const FAR_BACK = 16n;
 const REPORTED_MS = 5n * 60_000n;
 
 /** Computes and writes the rows of one run, as the creator of the query. */
-export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<ComputedRun> {
-  const { assignment, definition, border, range, isEarly } = run;
-  const { grid, schedule } = definition;
-  const { into } = parts;
-  const rows = grid.rowsOf(range);
+export async function computeRun(
+  options: SessionServiceOptions,
+  parts: RunParts,
+  run: Run<SqlDefinition>,
+): Promise<RunOutcome> {
+  const { assignment, definition, border, range, isEarly, repair } = run;
+  const rows = definition.grid.rowsOf(range);
   if (rows.start >= rows.end) return {};
-  const { session, request, ask, wildcardTypes } = await actAsCreator(options, parts, assignment, definition, border);
+  const { session, request, ask, wildcardTypes } = await actAsCreator(options, parts, run);
   const { zone } = session;
-  const { last, lookBackLimit: limit } = assignment;
-  const newFrom = last === undefined ? rows.start : later(rows.start, grid.rowsOf(schedule.rangeOf(last)).end);
-  const lookBack = new LookBack({ options, definition, ask, rows, newFrom, limit });
-  const beganMs = options.clock.monotonicMs();
+  const horizons = new ColumnHorizons(definition.statement.body.select, run.horizons);
+  const lookBack = new LookBack({ options, definition, ask, rows, horizons, limit: assignment.lookBackLimit });
   try {
     const beginning = await lookBack.find();
-    let keptBefore = rows.start;
-    const onSkip = (end: bigint): void => {
-      keptBefore = later(keptBefore, end);
-    };
-    const limited = limitTargets(options, definition, { assignment, rows, newFrom, beginning, beganMs, onSkip });
+    const read = readAsCreator(options, parts, assignment, definition, repair?.within);
+    const needsHeld = definition.reach.holdsValues && run.newFrom > rows.start;
+    const heldRange = { start: beginning.from, end: rows.end };
+    const held = needsHeld ? await firstHeldTimes(read, definition.reads, run.horizons, heldRange) : new Map();
+    const finalityOf = finalityOfTargets({ horizons, beginning, held, rows, hasGivenUp: lookBack.hasGivenUp });
     const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
     const reportsExcluded = wildcardTypes !== undefined;
-    const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true, reportsExcluded };
+    const writing = { ...writingOf(run, rows, body, finalityOf), reportsExcluded };
     const outcome = await despiteMissingSources((keepsMissing) =>
-      into.run(session, body, request, border, { ...writing, keepsMissing }),
+      parts.into.run(session, body, request, border, { ...writing, keepsMissing }),
     );
     const { points, targetCount, expired } = outcome;
-    if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
-    const output = { points, targets: targetCount };
+    if (!lookBack.hasGivenUp && repair === undefined) assignment.lookBackLimit = undefined;
     const since = formatTimestamp(rows.start, options.precision, zone);
     const omission = omissionOf(outcome, border, options, reportsExcluded);
     // Missing readings are normal before the query was created, and harmless in windows that keep their results.
-    const expectsMissing = rows.start < later(keptBefore, BigInt(assignment.query.order.created));
+    const expectsMissing = rows.start < later(run.newFrom, BigInt(assignment.query.order.created));
     const warnings = [
-      ...notesOnSeries(outcome),
+      ...notesOnSeries(repair?.within === undefined ? outcome : { ...outcome, emptyColumns: [] }),
       ...outcome.finalNotes.filter(({ kind }) => !(expectsMissing && kind === "missingConsumption")).map(noteText),
       isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
@@ -86,10 +96,8 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
         `the first rows from ${since} on were computed without an earlier value, which is too far back to read in one query`,
     ].filter((warning) => warning !== false);
     return {
-      output,
+      output: { points, targets: targetCount },
       ...(omission !== undefined && { omission }),
-      isIncomplete: last !== undefined && newFrom < rows.end && keptBefore > newFrom,
-      ...(keptBefore > rows.start && { keptBefore }),
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
   } catch (error) {
@@ -109,17 +117,13 @@ interface Creator extends ReturnType<typeof creatorOf> {
 }
 
 /** Checks the privileges of a query's creator, and prepares the reads of a run. */
-export async function actAsCreator(
+async function actAsCreator(
   options: SessionServiceOptions,
   { guard, queries }: RunParts,
-  attempt: Attempt,
-  definition: SqlDefinition,
-  border: bigint,
-  timeoutMs = 0,
+  { assignment, definition, border, repair }: Run<SqlDefinition>,
 ): Promise<Creator> {
   const { statement, dialect } = definition;
-  const { session, request: unlimited } = creatorOf(options, attempt, definition);
-  const request = { ...unlimited, timeoutMs };
+  const { session, request } = sourceReaderOf(options, assignment, definition, repair?.within);
   const { principal } = session;
   await guard.requireFor(session, needsToCopy(statement.body), request.sql);
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.rules);
@@ -149,6 +153,34 @@ export function creatorOf(
   const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
   const request = { ...how, sql, signal, origin: `${assignment.kind} ${assignment.order.name}` };
   return { session, request };
+}
+
+/** Like `creatorOf`, for a continuous query. Expiry waits for it, so it also reads the rows that a TTL hides. */
+export function sourceReaderOf(
+  options: SessionServiceOptions,
+  attempt: Attempt,
+  definition: Definition,
+  within: readonly string[] | undefined,
+): ReturnType<typeof creatorOf> {
+  const { session, request } = creatorOf(options, attempt, definition);
+  const showsExpired = supports(options.cluster.metaState, "repairedQueries");
+  return { session, request: { ...request, within, showsExpired } };
+}
+
+/** Returns a function that runs further queries as the creator. With `within`, they see only those subtrees. */
+export function readAsCreator(
+  options: SessionServiceOptions,
+  { guard, queries }: RunParts,
+  attempt: Attempt,
+  definition: Definition,
+  within: readonly string[] | undefined,
+): Read {
+  const { session, request } = sourceReaderOf(options, attempt, definition, within);
+  return (statement, read) => {
+    const watch = guard.watch(session.principal, statement);
+    const now = options.cluster.time.nowTicks();
+    return queries.use({ session, statement, request, now, watch }, (query) => read(query.open, query));
+  };
 }
 
 /** The upstream query is not named, because this query's creator may not be allowed to see it. */
@@ -195,56 +227,28 @@ export function statementOver({ statement: { body }, grid, dependences }: SqlDef
   return { ...body, select: grid.selectOver(body.select, range, isCutOff) };
 }
 
-interface RunPlan {
-  readonly assignment: Assignment;
-  readonly rows: RunRows;
-  readonly newFrom: bigint;
-  readonly beginning: Beginning;
-  readonly beganMs: number;
-  /** Called if a target does not get the rows before `end`. */
-  readonly onSkip: (end: bigint) => void;
-}
-
-/** Limits each target to the run's rows, except those that would be computed from partly expired data. */
-function limitTargets(options: SessionServiceOptions, definition: SqlDefinition, plan: RunPlan): OnTargets | undefined {
-  const { select } = definition.statement.body;
-  if (hasNoTime(select)) return undefined;
-  const { assignment, rows, newFrom, beginning, beganMs, onSkip } = plan;
-  const holdsValues = levelsOf(select).some(usesHeldValues);
-  return ({ sources }) => {
-    // The read has already started, so it sees everything that has not expired by now.
-    const expiry = new SourceExpiry(definition, options);
-    trackSourceTtl(assignment, definition.reads, options);
-    const { last, finalBefore = rows.start } = assignment;
-    // A new window has no result to protect. After going back, the query does not know which windows are new.
-    const writableFrom = later(rows.start, last === undefined ? finalBefore : earlier(finalBefore, newFrom));
-    const now = options.cluster.time.nowTicks();
-    const wasSlow = definition.dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
-    const rangeOf = (scope: string, expiredBefore: bigint | undefined): RunRange => {
-      const edge = expiredBefore ?? beginning.from;
-      // What the look-back found may have expired since.
-      let safe = wasSlow && edge > beginning.from ? later(newFrom, writableFrom) : writableFrom;
-      // A held value needs a point before its window. In the older half of the TTL, that point may have expired since
-      // an earlier run wrote the correct result.
-      if (holdsValues && expiredBefore !== undefined) safe = later(safe, earlier(newFrom, (expiredBefore + now) / 2n));
-      const start = later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe);
-      if (start > rows.start) onSkip(start);
-      return { start, end: rows.end };
-    };
-    if (hasKeyedTargets(select)) {
-      const edge = expiry.edgeOf("", sources);
-      // If all rows of the run have expired, there is no tag set to report it.
-      if (edge !== undefined && edge > rows.start) onSkip(edge);
-      return ({ sourceDevice, column }) => rangeOf(expiry.scopeOf(sourceDevice, column), edge);
-    }
-    const ranges = new Map<string, RunRange>();
-    return ({ sourceDevice, column }) => {
-      const scope = expiry.scopeOf(sourceDevice, column);
-      // The targets of a device are adjacent, so a fleet needs no entry for each device.
-      if (sourceDevice !== undefined && !ranges.has(scope)) ranges.clear();
-      const range = ranges.get(scope) ?? rangeOf(scope, expiry.edgeOf(scope, sources));
-      ranges.set(scope, range);
-      return range;
-    };
+/** Returns how a run writes the results of a statement. */
+export function writingOf(
+  { assignment, definition, newFrom, horizons, repair }: Run<Definition>,
+  rows: RunRange,
+  statement: SelectIntoStatement,
+  finalityOf: FinalityOf,
+): Parameters<SelectInto["run"]>[4] {
+  const writing = { numbers: assignment.numbers, isContinuous: true, beforeWrite: horizons.confirm };
+  if (hasNoTime(statement.select) && definition.translated === undefined) return { ...writing, onTargets: undefined };
+  if (repair !== undefined) {
+    const revise = (computed: Computed) =>
+      repair.comparison.differing(statement, definition.writes, computed, finalityOf);
+    return { ...writing, onTargets: () => () => rows, revise };
+  }
+  // A new window has no result to protect.
+  const ranges = new Map<bigint, RunRange>();
+  const rangeOf: RangeOf = (target) => {
+    const { replaceableFrom = rows.start } = finalityOf(target, true);
+    const start = later(rows.start, earlier(replaceableFrom, newFrom));
+    const range = ranges.get(start) ?? { start, end: rows.end };
+    ranges.set(start, range);
+    return range;
   };
+  return { ...writing, onTargets: () => rangeOf };
 }

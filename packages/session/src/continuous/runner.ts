@@ -3,6 +3,7 @@ import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf, UserSh
 import { earlier, later } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import { Assignment } from "./assignment.ts";
+import { ChangePoll } from "./change-poll.ts";
 import type { RunTimes } from "./schedule.ts";
 
 /** What the node does for one assignment. */
@@ -12,6 +13,14 @@ export interface Job {
   run(now: bigint): Promise<void>;
   /** Starts work that needs no run slot. */
   poll?(): void;
+  readonly repairs?: BackgroundWork;
+}
+
+/** Work between the runs of an assignment. That of all assignments together gets half the time of one run slot. */
+export interface BackgroundWork {
+  readonly isDue: boolean;
+  /** Does a bounded part of it. Never rejects. */
+  step(): Promise<void>;
 }
 
 export interface JobKind {
@@ -28,11 +37,14 @@ export const LOOK_EVERY_MS = 100;
 /** The limit on queries parsed per pass, so that it does not block the event loop. */
 const MAX_READ_AT_ONCE = 20;
 const RENEW_PAUSE_MS = 1000;
+/** A longer step of a repair has mostly waited, for example for a new leader. */
+const LONGEST_REPAIR_PAUSE_MS = 10_000;
 /** Runs that are further in the future than this were made while the clocks were ahead, and are repeated. */
 const SET_BACK_MS = 60_000n;
 
 /** Schedules the continuous queries and alert rules that the meta group has assigned to this node. */
 export class Runner {
+  readonly changes: ChangePoll;
   readonly #options: SessionServiceOptions;
   readonly #kinds = new Map<Assignment["kind"], JobKind>();
   /** Keyed by `place`, the query's number in the meta state. The query that has waited longest comes first. */
@@ -47,10 +59,12 @@ export class Runner {
   #firstAttempt: number | undefined;
   #renewAtMs = 0;
   #lookAtMs = 0;
-  #isStopped = false;
+  #repairAtMs = 0;
+  readonly #stopped = new AbortController();
 
   constructor(options: SessionServiceOptions) {
     this.#options = options;
+    this.changes = new ChangePoll(options, this.#stopped.signal);
     options.cluster.whileRunning(this);
   }
 
@@ -74,13 +88,14 @@ export class Runner {
   }
 
   tick(): void {
-    if (this.#isStopped) return;
+    if (this.#stopped.signal.aborted) return;
     this.#follow();
+    this.changes.tick();
     if (this.#own.size > 0 && this.#options.clock.monotonicMs() >= this.#lookAtMs) this.#startDue();
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#stopped.abort();
     for (const { over } of this.#own.values()) over.abort();
     this.#own.clear();
   }
@@ -89,7 +104,7 @@ export class Runner {
   #follow(): void {
     const { cluster } = this.#options;
     const { metaState, self } = cluster;
-    if (metaState.scheduledQueries === this.#followed || this.#isStopped) return;
+    if (metaState.scheduledQueries === this.#followed || this.#stopped.signal.aborted) return;
     this.#followed = metaState.scheduledQueries;
     // A rule without a creator still has to report that it fails.
     const own = this.#followed.filter(
@@ -124,7 +139,7 @@ export class Runner {
       if (next > dueBy || !this.#hasFreshNumbers(assignment, nowMs)) return;
       if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert")
         assignment.setFirstDoubtful(assignment.firstDoubtful ?? next);
-      void this.#take(assignment, job, dueBy);
+      void this.#take(assignment, () => job.run(dueBy));
     };
     // A user who has a run gets another slot only after the users who have none.
     const ofBusyUsers: (readonly [Assignment, Job])[] = [];
@@ -137,11 +152,27 @@ export class Runner {
       const job = this.#jobs.get(assignment);
       if (job === undefined) continue;
       if (job.poll !== undefined && this.#hasFreshNumbers(assignment, nowMs)) job.poll();
-      if (!isIdle) continue;
+      if (job.repairs !== undefined && this.#mayRepair(assignment, job.repairs, nowMs))
+        void this.#repair(assignment, job.repairs);
+      if (!isIdle || assignment.isRunning) continue;
       if (this.#runs[assignment.kind].of(assignment.query.order.user) === 0) startIfDue(assignment, job);
       else ofBusyUsers.push([assignment, job]);
     }
     for (const [assignment, job] of ofBusyUsers) startIfDue(assignment, job);
+  }
+
+  #mayRepair(assignment: Assignment, repairs: BackgroundWork, nowMs: number): boolean {
+    if (nowMs < this.#repairAtMs || assignment.isRunning || !repairs.isDue) return false;
+    return this.#hasSlotFor(assignment) && this.#hasFreshNumbers(assignment, nowMs);
+  }
+
+  async #repair(assignment: Assignment, repairs: BackgroundWork): Promise<void> {
+    const { clock } = this.#options;
+    const beganMs = clock.monotonicMs();
+    this.#repairAtMs = Number.POSITIVE_INFINITY;
+    await this.#take(assignment, () => repairs.step());
+    const tookMs = clock.monotonicMs() - beganMs;
+    this.#repairAtMs = clock.monotonicMs() + Math.max(1, Math.min(tookMs, LONGEST_REPAIR_PAUSE_MS));
   }
 
   #hasSlotFor({ kind, query }: Assignment): boolean {
@@ -166,10 +197,6 @@ export class Runner {
     const waitsForFirst = now < schedule.first && !wasCreatedAhead && assignment.kind !== "alert";
     const border = earlier(waitsForFirst ? schedule.first : schedule.after(now), firstDoubtful ?? next);
     if (border >= next) return;
-    const { sourceTtlMs } = assignment.progress;
-    // If the wrong clocks were trusted, source rows have expired by them.
-    if (firstDoubtful === undefined && sourceTtlMs !== undefined)
-      assignment.markFinalBefore(next - ticksOf(sourceTtlMs, precision));
     const reached = later(next, assignment.finalBefore ?? next);
     assignment.goBackTo(border);
     // If the clocks are wrong now, the rule must not repeat its last hour when they are corrected.
@@ -204,13 +231,13 @@ export class Runner {
     }
   }
 
-  /** Tries one run, and moves the query to the back of the queue. Never rejects. */
-  async #take(assignment: Assignment, job: Job, now: bigint): Promise<void> {
+  /** Tries one run or repair, and moves the query to the back of the queue. Never rejects. */
+  async #take(assignment: Assignment, work: () => Promise<void>): Promise<void> {
     const { place, order } = assignment.query;
     assignment.isRunning = true;
     this.#runs[assignment.kind].add(order.user, 1);
     try {
-      await job.run(now);
+      await work();
     } catch (error) {
       this.#failed(assignment, asRingtideError(error));
     }

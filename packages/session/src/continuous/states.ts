@@ -10,7 +10,7 @@ import { roughTicks } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import { upgradedDefinition } from "../stored-texts.ts";
 import type { Chains } from "./chains.ts";
-import { type Definition, type Definitions, neededBefore } from "./definition.ts";
+import { type Definition, type Definitions, firstUndoneRun, neededBefore } from "./definition.ts";
 import { FEEDS_ITSELF, LEAVES_GAPS } from "./inexactness.ts";
 import type { RunRange } from "./schedule.ts";
 import { lossByTtl } from "./ttl-notes.ts";
@@ -28,7 +28,7 @@ export interface ContinuousState {
   readonly node: NodeId;
   /** The range that the last run read. */
   readonly lastRange: RunRange | undefined;
-  /** How long the next run has been due. */
+  /** How long the first run that is not done has been due. */
   readonly lagMs: number;
   /** True if the lag exceeds both one interval and one minute. */
   readonly isLate: boolean;
@@ -39,6 +39,11 @@ export interface ContinuousState {
   readonly output: ContinuousProgress["output"];
   /** The upstream query that a due run is waiting for. */
   readonly waitsFor: ContinuousQuery | undefined;
+  /** Says which results may be wrong, because changes of their source rows were not repaired. */
+  readonly unrepaired: string | undefined;
+  readonly withoutRepair: boolean;
+  /** True while a REFRESH is not done. */
+  readonly isRefreshing: boolean;
   /** Why its target differs from its SELECT over the whole period, with advice. */
   readonly inexactness: string | undefined;
 }
@@ -65,27 +70,45 @@ export async function statesOf(
     const read = definitions.of(query.order);
     const definition = read instanceof RingtideError ? undefined : read;
     const next = progress.next === undefined ? definition?.schedule.first : BigInt(progress.next);
-    const lagMs = Math.max(0, msOf(now - (next ?? now)));
+    const undone = definition === undefined ? next : firstUndoneRun(definition, progress);
+    const lagMs = Math.max(0, msOf(now - (undone ?? now)));
     const everyMs = definition === undefined ? 0 : msOf(roughTicks(definition.timing.every, precision));
     const isLate = lagMs > Math.max(everyMs, LATE_MS);
-    const slowest = definition && lagMs > 0 ? chains.slowestFor(definition, (one) => progressOf(one).next) : undefined;
+    const slowest = definition && lagMs > 0 ? chains.slowestFor(definition, progressOf) : undefined;
     const needed = next === undefined ? undefined : definition && neededBefore(definition, next);
-    const waitsFor = slowest && needed !== undefined && slowest.writtenBefore < needed ? slowest.query : undefined;
+    const isDue = next !== undefined && next <= now;
+    const waitsFor =
+      slowest && isDue && needed !== undefined && slowest.writtenBefore < needed ? slowest.query : undefined;
+    const unrepaired = unrepairedOf(progress, now);
+    const errors = new Set([progress.error, unrepaired].filter((text) => text !== undefined));
     states.push({
       ...{ name, user, sql, created: BigInt(created), definition, node: query.node, lagMs, isLate },
       state: stateOf(query, progress, { isReadOnly, isLate, isWaiting: waitsFor !== undefined }),
       output: progress.output,
       omission: progress.omission,
       waitsFor,
+      unrepaired,
+      withoutRepair: query.order.withoutRepair === true,
+      isRefreshing: (query.refreshes ?? []).some(({ number }) => number > (progress.refreshed ?? 0)),
       inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),
       skipped: progress.skipped,
       error: query.isOrphan
         ? `its creator ${user} was dropped: give the query to another user with REASSIGN OWNED, or drop it`
-        : progress.error,
+        : [...errors].join("; ") || undefined,
     });
   }
   return states.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function unrepairedOf({ unrepaired, repairError }: ContinuousProgress, now: bigint): string | undefined {
+  const texts = [
+    ...(unrepaired !== undefined && BigInt(unrepaired.until) > now ? [unrepaired.text] : []),
+    ...(repairError === undefined
+      ? []
+      : [`its repairs fail, so late rows and deletions are not counted yet: ${repairError}`]),
+  ];
+  return texts.join("; ") || undefined;
 }
 
 /** Returns a function that finds the newest progress of a query, in `statuses` or else in the meta state. */

@@ -1,7 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
 import { FOREVER_MS, isPrefixPath, TICKS_PER_MS, type Ttl, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
-import { usesHeldValues } from "@ringtide/query";
-import { type Duration, levelsOf, roughTicks } from "@ringtide/sql";
 import type { Chains } from "./chains.ts";
 import type { Definition } from "./definition.ts";
 import { shortestTtl, ttlsOf } from "./source-ttl.ts";
@@ -45,15 +43,10 @@ export function lossByTtl(definition: Definition, chains: Chains, cluster: Clust
   const expiry = `of ${ttlTopOf(ttl.path)} expire after ${ttlText(ttl.ttlMs)}`;
   const age = ageWhenDue(definition, precision);
   const left = ticksOf(ttl.ttlMs, precision) - age;
+  // Expiry waits for the runs, but not while disk space is short.
   if (left <= 0n)
-    return `loses rows: the rows ${expiry}, but its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
+    return `may lose rows: the rows ${expiry}, but its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
   if (definition.statement === undefined) return undefined;
-  const { body, every, startBefore, endBefore } = definition.statement;
-  const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, precision));
-  const overlap = ticks(startBefore) - ticks(endBefore) - ticks(every);
-  const neededTtl = 2n * (age + overlap);
-  if (overlap > 0n && neededTtl >= ticksOf(ttl.ttlMs, precision) && levelsOf(body.select).some(usesHeldValues))
-    return `misses late points in its older windows: the rows ${expiry}, and held values and counters are recomputed for only half that time. Set a TTL of more than ${text(neededTtl)}, or a shorter FOR`;
   const wait = chains.longestWaitOf(definition);
   if (wait < usablePart(left, precision)) return undefined;
   return `may miss results of its upstream queries: they arrive up to ${text(wait)} after a run is due, but the run stops waiting before the rows ${expiry}. Set a longer TTL, or a FROM that does not match those results`;

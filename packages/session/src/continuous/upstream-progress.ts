@@ -30,8 +30,8 @@ export class UpstreamProgress {
   slowestFor(definition: Definition): Upstream | undefined {
     return this.#chains.slowestFor(definition, (query) => {
       const own = this.#own.get(query.place);
-      if (own?.query.attempt === query.attempt) return own.next;
-      return (this.#heard.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress.next;
+      if (own?.query.attempt === query.attempt) return own.progress;
+      return (this.#heard.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress;
     });
   }
 

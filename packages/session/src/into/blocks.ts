@@ -24,9 +24,11 @@ import {
   reverseBatch,
   type SeriesType,
   seriesTypeOf,
+  setBit,
   sliceBatch,
   sortBatchByTime,
   type TextVector,
+  type TimeVector,
   timeAt,
   typeName,
   type Value,
@@ -258,6 +260,34 @@ export function blocksWith(blocks: readonly TargetBlock[], kept: ReadonlySet<Tar
     const columns = all.filter(isKept);
     return encode(rowsWithValues({ rows, times, columns }), targets, whole.encoderVersion);
   });
+}
+
+/** Returns the block with only the points that pass the test of their target. */
+export function blockWithPoints(
+  block: TargetBlock,
+  testOf: (target: Target) => (time: bigint, value: Value) => boolean,
+): readonly TargetBlock[] {
+  const { targets } = block;
+  const tests = targets.map(testOf);
+  if ("rows" in block) {
+    const rows = block.rows.map(({ time, values }) => ({
+      time,
+      values: values.map((value, at) => (value !== null && tests[at]?.(time, value) ? value : null)),
+    }));
+    const withValues = rows.filter(({ values }) => values.some((value) => value !== null));
+    return withValues.length === 0 ? [] : [plainBlock(withValues, targets) as PlainBlock];
+  }
+  const { rows, times, columns: all } = blockBatch(block.block.block);
+  const columns = all.map((column, at): Column => {
+    const present = new Uint8Array(presenceBytes(rows));
+    for (let row = 0; row < rows; row++) {
+      const value = valueAt(column, row);
+      if (value !== null && tests[at]?.(timeAt(times as TimeVector, row), value)) setBit(present, row);
+    }
+    return { ...column, present };
+  });
+  const kept = rowsWithValues({ rows, times, columns });
+  return kept.rows === 0 ? [] : [encode(kept, targets, block.encoderVersion)];
 }
 
 function encode(

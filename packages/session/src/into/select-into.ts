@@ -95,11 +95,23 @@ interface Output extends Routing {
   readonly lines?: LineRows | undefined;
 }
 
+/** The whole result of a statement, before any of it is written. */
+export interface Computed {
+  readonly blocks: readonly TargetBlock[];
+  /** The targets that can be written, or if the rows name them, one for each column. */
+  readonly targets: readonly Target[];
+  readonly query: WorkingQuery;
+}
+
 interface RunOptions extends Pick<SeriesOptions, "keepsMissing" | "reportsExcluded"> {
   readonly numbers: WriteNumbers;
   readonly onTargets: OnTargets | undefined;
   /** Nobody sees the error of a continuous query in time, so its run succeeds without the targets that it cannot write. */
   readonly isContinuous: boolean;
+  /** Called between reading some rows and writing them. It may throw. */
+  readonly beforeWrite?: (() => Promise<void>) | undefined;
+  /** If set, the result is buffered, and only the blocks that this returns are written. */
+  readonly revise?: ((computed: Computed) => Promise<readonly TargetBlock[]>) | undefined;
 }
 
 export interface IntoOutcome {
@@ -331,16 +343,17 @@ export class SelectInto {
     if (!isContinuous && statement.asLines === undefined) requireExactCopy(lossesOf(rows).map(noteText));
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
-    const blocks = this.#blocksOf(run, output);
-    const ready = isRead ? [await complete(blocks, run)] : blocks;
+    const ready = await this.#readyBlocks(run, output);
     if (!isContinuous) skipped.throwIfAny();
-    for await (const some of ready)
+    for await (const some of ready) {
+      await run.beforeWrite?.();
       for (const block of some) {
         query.check();
         const sending = writer.add(block);
         if (sending !== undefined) await sending;
         if (pacer.isDue) await pacer.pace();
       }
+    }
     query.check();
     await writer.finish();
     // The summary of keyed targets counts columns, which are never dropped.
@@ -362,6 +375,18 @@ export class SelectInto {
       roundingNote: rounded && `${rounded.path} got values beyond ±2^53, whose last digits may have been rounded`,
       emptyColumns: sources.columns.flatMap(({ name, isMissing }) => (isMissing ? name : [])),
     };
+  }
+
+  async #readyBlocks(
+    run: Run,
+    output: Output,
+  ): Promise<AsyncIterable<Iterable<TargetBlock>> | Iterable<Iterable<TargetBlock>>> {
+    const { revise, query, skipped } = run;
+    const blocks = this.#blocksOf(run, output);
+    if (revise === undefined) return output.isRead ? [await complete(blocks, run)] : blocks;
+    const all = await complete(blocks, run);
+    const targets = Array.from(output.targets).filter((target) => !skipped.has(target) && !target.column.isMissing);
+    return [await revise({ blocks: all, targets, query })];
   }
 
   async #outputOfList(run: Run): Promise<Output> {

@@ -215,7 +215,7 @@ export class SetTargets {
 }
 
 /** Sorts the tags in among those at the end of the device, by key, as line protocol does. */
-function withTags(device: readonly string[], all: readonly Tag[]): readonly string[] {
+export function withTags(device: readonly string[], all: readonly Tag[]): readonly string[] {
   // A placeholder may have copied the tag from the source device.
   const tags = all.filter(({ node }) => !device.includes(node, 2));
   const own = device.map((node) => ({ key: tagOfNode(node)?.[0] ?? "", node }));

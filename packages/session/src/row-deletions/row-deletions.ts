@@ -9,7 +9,6 @@ import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { lists, needsToQuery, on } from "../access/needs.ts";
 import { notesOn } from "../access/view.ts";
-import type { ContinuousQueries } from "../continuous/continuous-queries.ts";
 import type { Deleter } from "../deleter.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
@@ -26,7 +25,6 @@ interface RowContext {
   readonly cluster: ClusterApi;
   readonly guard: Guard;
   readonly queries: Queries;
-  readonly continuous: ContinuousQueries;
   readonly session: Session;
   readonly request: StatementRequest;
   readonly now: bigint;
@@ -48,14 +46,10 @@ export async function deleteRows(
   deleter: Deleter,
   context: RowContext,
 ): Promise<Outcome> {
-  const { continuous, session, now } = context;
-  const ranges = timeRangesOf(statement.rowCondition, now);
-  const outcome = await (ranges === undefined
+  const ranges = timeRangesOf(statement.rowCondition, context.now);
+  return await (ranges === undefined
     ? deleteByValue(statement, deleter, context)
     : withCountedPoints(statement, context, () => deleteRanges(statement, ranges, deleter, context)));
-  if (outcome.affected === 0) return outcome;
-  const derived = await continuous.notesOnDeletion(session, patternsOf(statement.paths, session.dialect));
-  return { ...outcome, notes: [...outcome.notes, ...derived.map(plainNote)] };
 }
 
 /** Like the deletion of one range, this needs no privilege to read. */

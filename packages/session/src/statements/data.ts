@@ -10,7 +10,7 @@ import { withCountedPoints } from "../row-deletions/counted-points.ts";
 import { deleteRows, explainRows, isRowDeletion } from "../row-deletions/row-deletions.ts";
 import { copyWithTags } from "../tags/copy-tags.ts";
 import { withReach } from "../tags/tag-deletions.ts";
-import { writtenRows } from "../writes.ts";
+import { patternsOf, writtenRows } from "../writes.ts";
 import {
   command,
   type Entries,
@@ -35,6 +35,14 @@ function previewOnExports(deletion: DeletionStatement, { cluster, now }: Executi
     return notesOnExpiredRows(cluster, patterns, from === undefined ? MIN_TIME : fixTime(from, now));
   const [first] = timeRangesOf(rowCondition, now) ?? [];
   return first === undefined ? [] : notesOnExpiredRows(cluster, patterns, first.from);
+}
+
+function notesOnQueries(
+  { paths, rowCondition }: StatementOf<"deleteData">,
+  { continuous, session, now }: Execution,
+): Promise<readonly string[]> {
+  const isByTime = rowCondition === undefined || timeRangesOf(rowCondition, now) !== undefined;
+  return continuous.notesOnDeletion(session, patternsOf(paths, session.dialect), isByTime);
 }
 
 export const DATA_STATEMENTS = {
@@ -81,20 +89,19 @@ export const DATA_STATEMENTS = {
     needs: needsToDelete,
     effect: "write",
     audit: "deletes",
-    execute: undoable((statement, deleter, execution) =>
-      withReach(statement, execution, (reach) =>
+    execute: undoable(async (statement, deleter, execution) => {
+      const { writes, session, now } = execution;
+      const changed = await withReach(statement, execution, (reach) =>
         isRowDeletion(statement)
           ? deleteRows({ ...statement, ...reach }, deleter, execution)
           : withCountedPoints(statement, execution, () =>
-              execution.writes.deleteData(
-                deleter,
-                { ...statement, ...reach },
-                execution.now,
-                execution.session.dialect,
-              ),
+              writes.deleteData(deleter, { ...statement, ...reach }, now, session.dialect),
             ),
-      ),
-    ),
+      );
+      if (changed.affected === 0) return changed;
+      const notes = await notesOnQueries(statement, execution);
+      return { ...changed, notes: [...(changed.notes ?? []), ...notes.map(plainNote)] };
+    }),
   },
   // Without MONITOR, users see their own deletions.
   showDeletions: read(noPrivilege, (_, execution) => fromMeta(execution, () => execution.undo.show(execution))),

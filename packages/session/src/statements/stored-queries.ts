@@ -1,5 +1,6 @@
 /* Statements about continuous queries and alert rules. */
 
+import { fixTime } from "@ringtide/sql";
 import { needsToCopy, on, type StatementOf, textsOf } from "../access/needs.ts";
 import { type Entries, type Entry, fromMeta, noPrivilege, numbered, privilege, read, shown } from "./entry.ts";
 import { reassignOwned } from "./ownership.ts";
@@ -29,6 +30,22 @@ export const STORED_QUERY_STATEMENTS = {
     audit: undefined,
     execute: numbered(async ({ name }, id, { session, request, continuous }) => ({
       affected: await continuous.drop(session, id, name, request.sql),
+    })),
+  },
+  refreshContinuousQuery: {
+    needs: noPrivilege,
+    effect: "write",
+    audit: "order",
+    execute: numbered(({ name, from, to }, id, { session, request, continuous, now }) =>
+      continuous.refresh(session, id, { name, from: fixTime(from, now), to: fixTime(to, now) }, request.sql),
+    ),
+  },
+  alterContinuousQuery: {
+    needs: noPrivilege,
+    effect: "write",
+    audit: "order",
+    execute: numbered(async ({ name, repairs }, id, { session, request, continuous }) => ({
+      affected: await continuous.alter(session, id, name, repairs, request.sql),
     })),
   },
   showContinuousQueries: read(noPrivilege, (_, execution) =>

@@ -420,6 +420,14 @@ export type Statement =
   | ExplainDeletionStatement
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
+  /** Recomputes the windows that overlap [from, to). */
+  | {
+      readonly kind: "refreshContinuousQuery";
+      readonly name: string;
+      readonly from: TimeExpression;
+      readonly to: TimeExpression;
+    }
+  | { readonly kind: "alterContinuousQuery"; readonly name: string; readonly repairs: boolean }
   | { readonly kind: "showContinuousQueries" }
   /** Gives the continuous queries and alert rules of one user to another. */
   | { readonly kind: "reassignOwned"; readonly from: string; readonly to: string }

@@ -55,6 +55,26 @@ export class ContinuousRules extends AccessRules {
     return this.ACTION((): Statement => ({ kind: "dropContinuousQuery", name: nameOf(name) }));
   });
 
+  protected readonly refreshContinuousQuery: ParserMethod<[], Statement> = this.RULE("refreshContinuousQuery", () => {
+    this.CONSUME(K.REFRESH);
+    const name = this.SUBRULE(this.continuousName);
+    this.CONSUME(K.FROM);
+    const from = this.SUBRULE(this.time);
+    this.CONSUME(K.TO);
+    const to = this.SUBRULE1(this.time);
+    return this.ACTION((): Statement => ({ kind: "refreshContinuousQuery", name: nameOf(name), from, to }));
+  });
+
+  protected readonly alterContinuousQuery: ParserMethod<[], Statement> = this.RULE("alterContinuousQuery", () => {
+    this.CONSUME(K.ALTER);
+    const name = this.SUBRULE(this.continuousName);
+    const word = this.OR([{ ALT: () => this.CONSUME(K.WITH) }, { ALT: () => this.CONSUME(K.WITHOUT) }]);
+    this.CONSUME(K.REPAIR);
+    return this.ACTION(
+      (): Statement => ({ kind: "alterContinuousQuery", name: nameOf(name), repairs: word.tokenType === K.WITH }),
+    );
+  });
+
   private readonly continuousName: ParserMethod<[], IToken> = this.RULE("continuousName", () => {
     this.OR([
       { ALT: () => this.CONSUME(K.CQ) },

@@ -61,6 +61,7 @@ export class Grammar extends TemplateRules {
         ALT: () => this.SUBRULE(this.alterDevice),
       },
       { ALT: () => this.SUBRULE(this.alterStorageGroup) },
+      { ALT: () => this.SUBRULE(this.alterContinuousQuery) },
       { ALT: () => this.SUBRULE(this.templateStatement) },
       { ALT: () => this.SUBRULE(this.grant) },
       { ALT: () => this.SUBRULE(this.revoke) },
@@ -75,6 +76,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.pauseAlert) },
       { ALT: () => this.SUBRULE(this.resumeAlert) },
       { ALT: () => this.SUBRULE(this.reassignOwned) },
+      { ALT: () => this.SUBRULE(this.refreshContinuousQuery) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;

@@ -242,6 +242,14 @@ class Scanner {
     return length === 0 || this.#tokens[0]?.tokenType === K.REASSIGN ? K[expected] : undefined;
   }
 
+  #repairKeyword(word: string): TokenType | undefined {
+    const [first, second] = this.#tokens;
+    if (first === undefined) return word.toUpperCase() === "REFRESH" ? K.REFRESH : undefined;
+    if (first.tokenType !== K.ALTER || (second?.tokenType !== K.CQ && second?.tokenType !== K.CONTINUOUS))
+      return undefined;
+    return word.toUpperCase() === "REPAIR" ? K.REPAIR : undefined;
+  }
+
   #tokenKeyword(word: string): TokenType | undefined {
     const [first, second] = this.#tokens;
     const verb = first?.tokenType;
@@ -263,7 +271,11 @@ class Scanner {
     const path = own(written, this.#quotesKeywords);
     const type = written.startsWith("`")
       ? backQuotedType(path)
-      : (this.#reassignKeyword(path) ?? this.#tokenKeyword(path) ?? this.#alertKeyword(path) ?? wordType(path));
+      : (this.#reassignKeyword(path) ??
+        this.#repairKeyword(path) ??
+        this.#tokenKeyword(path) ??
+        this.#alertKeyword(path) ??
+        wordType(path));
     const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
     const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.

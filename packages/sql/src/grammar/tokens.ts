@@ -309,12 +309,16 @@ const ALERT_WORDS = [
 /** Keywords only as the first words of a statement, in this order. Elsewhere they are identifiers. */
 export const REASSIGN_WORDS = ["REASSIGN", "OWNED"] as const;
 
+/** Keywords only as the first word of a statement, and in ALTER CONTINUOUS QUERY. Elsewhere they are identifiers. */
+const REPAIR_WORDS = ["REFRESH", "REPAIR"] as const;
+
 /** Keywords only in the statements about tokens. Elsewhere they are identifiers. */
 const TOKEN_WORDS = ["TOKEN", "TOKENS", "EXPIRES", "NEVER"] as const;
 
 type KeywordName =
   | (typeof TOKEN_WORDS)[number]
   | (typeof REASSIGN_WORDS)[number]
+  | (typeof REPAIR_WORDS)[number]
   | (typeof ALERT_WORDS)[number]
   | (typeof RESERVED)[number]
   | (typeof NOT_RESERVED)[number]
@@ -353,7 +357,15 @@ function keywordTokens(): Record<KeywordName, TokenType> {
     const role = IN_EXPRESSIONS[name];
     tokens[name] = createToken({ name, categories: role === undefined ? Word : [Word, role] });
   }
-  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE, ...REASSIGN_WORDS, ...TOKEN_WORDS, ...ALERT_WORDS])
+  for (const name of [
+    ...NOT_RESERVED,
+    ...ACCESS,
+    ...MAINTENANCE,
+    ...REASSIGN_WORDS,
+    ...REPAIR_WORDS,
+    ...TOKEN_WORDS,
+    ...ALERT_WORDS,
+  ])
     tokens[name] = createToken({ name, categories: Name });
   return tokens as Record<KeywordName, TokenType>;
 }
@@ -367,7 +379,12 @@ export const ALERT_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(ALERT_WORD
 
 export const TOKEN_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(TOKEN_WORDS.map((word) => [word, K[word]]));
 
-const OF_SOME_STATEMENTS: ReadonlySet<string> = new Set([...ALERT_WORDS, ...REASSIGN_WORDS, ...TOKEN_WORDS]);
+const OF_SOME_STATEMENTS: ReadonlySet<string> = new Set([
+  ...ALERT_WORDS,
+  ...REASSIGN_WORDS,
+  ...REPAIR_WORDS,
+  ...TOKEN_WORDS,
+]);
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(
   Object.entries(K).filter(([word]) => !OF_SOME_STATEMENTS.has(word)),
 );
@@ -397,6 +414,7 @@ export const KEYWORDS: readonly string[] = [
   ...ACCESS,
   ...MAINTENANCE,
   ...REASSIGN_WORDS,
+  ...REPAIR_WORDS,
   ...TOKEN_WORDS,
   ...ALERT_WORDS,
 ].filter((name) => !REFUSED.has(name));

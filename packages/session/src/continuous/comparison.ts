@@ -1,0 +1,208 @@
+import { RingtideError, splitPath } from "@ringtide/common";
+import { encodeRanges } from "@ringtide/engine";
+import { executeQuery } from "@ringtide/query";
+import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
+import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import { blockWithPoints, type TargetBlock } from "../into/blocks.ts";
+import type { Pattern } from "../into/paths.ts";
+import type { Computed } from "../into/select-into.ts";
+import type { Target } from "../into/targets.ts";
+import type { WorkingQuery } from "../queries.ts";
+import type { Finality, FinalityOf } from "./finality.ts";
+import { hullOf } from "./pending-changes.ts";
+import type { RunRange } from "./schedule.ts";
+import { type Open, readByDevice, selectOf } from "./source-reads.ts";
+import { targetDevicesOf, type Unit } from "./units.ts";
+
+interface ComparedSlice {
+  /** The times of the results. */
+  readonly rows: RunRange;
+  /** Earlier results are never removed, because an earlier run may have written them. */
+  readonly removableFrom: bigint;
+  /** Undefined means all. */
+  readonly units: readonly Unit[] | undefined;
+  /** True if the windows get their first results, even from a part of their rows. */
+  readonly isMissed: boolean;
+  /** Differences in earlier final windows are not caused by the change. */
+  readonly changedFrom: bigint;
+}
+
+/** Stored results that the query no longer returns: for each measurement and device, their times in ascending order. */
+export type StaleResults = ReadonlyMap<string, readonly { readonly device: string; readonly ranges: string }[]>;
+
+interface StoredSeries {
+  readonly device: string;
+  readonly measurement: string;
+  readonly values: Map<bigint, Value>;
+}
+
+/** A slice with more results is divided. */
+const MAX_POINTS = 500_000;
+/** Sums in another order differ by less. */
+const ROUNDING = 1e-9;
+
+/** Compares the results of one slice of a repair with the target. InfluxQL has several statements for a slice. */
+export class Comparison {
+  /** The computed and stored points so far. */
+  points = 0;
+  /** The final results that a change would have replaced or removed. */
+  kept: RunRange | undefined;
+  readonly #slice: ComparedSlice;
+  /** The times at which some statement has a result, by series. */
+  readonly #computed = new Map<string, Set<bigint>>();
+  /** The stored points that must have a result, by series. */
+  readonly #owned = new Map<string, StoredSeries & { readonly finality: Finality }>();
+
+  constructor(slice: ComparedSlice) {
+    this.#slice = slice;
+  }
+
+  /** Returns the blocks with only the points that differ from the target, and may replace it. */
+  async differing(
+    statement: SelectIntoStatement,
+    writes: readonly Pattern[],
+    { blocks: all, targets: listed, query }: Computed,
+    finalityOf: FinalityOf,
+  ): Promise<readonly TargetBlock[]> {
+    const { owners, patterns, owns } = hasKeyedTargets(statement.select)
+      ? this.#keyedTargets(statement, writes, listed)
+      : this.#listedTargets(listed);
+    // The query also sees the devices below those of its units, whose own units it may see only in part.
+    const blocks = all.filter(({ targets }) => targets.some(owns));
+    const written = blocks.flatMap(({ targets }) => targets.map(({ measurement }) => measurement));
+    const names = [...new Set([...patterns.names, ...written])];
+    const stored = await this.#readStored(query, patterns.devices, names);
+    const pathOfTarget = new Map(blocks.flatMap(({ targets }) => targets.map((one) => [pathOf(one), one] as const)));
+    for (const [path, series] of stored) {
+      const owner = pathOfTarget.get(path) ?? owners(series, path);
+      if (owner !== undefined) this.#owned.set(path, { ...series, finality: finalityOf(owner ?? undefined) });
+    }
+    return blocks.flatMap((block) =>
+      blockWithPoints(block, (target) => {
+        if (!owns(target)) return () => false;
+        return this.#testOf(pathOf(target), stored.get(pathOf(target)), finalityOf(target));
+      }),
+    );
+  }
+
+  #testOf(
+    path: string,
+    stored: StoredSeries | undefined,
+    { horizon, replaceableFrom }: Finality,
+  ): (time: bigint, value: Value) => boolean {
+    const computed = this.#computed.get(path) ?? new Set();
+    this.#computed.set(path, computed);
+    return (time, value) => {
+      this.#count();
+      computed.add(time);
+      const known = stored?.values.get(time);
+      if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);
+      // The target may have another numeric type than the column.
+      if (String(known) === String(value)) return false;
+      if (time >= (replaceableFrom ?? time)) return true;
+      if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time);
+      return false;
+    };
+  }
+
+  /** Call it after the last statement. */
+  findStale(): StaleResults {
+    const stale = new Map<string, { readonly device: string; readonly ranges: string }[]>();
+    for (const [path, { device, measurement, values, finality }] of this.#owned) {
+      const computed = this.#computed.get(path);
+      const ranges: { readonly from: bigint; to: bigint }[] = [];
+      let isAdjacent = false;
+      for (const time of values.keys()) {
+        const isMissing = computed?.has(time) !== true && time >= this.#slice.removableFrom;
+        const isFinal = time < (finality.replaceableFrom ?? time);
+        if (isMissing && isFinal) this.#keep(time);
+        const last = ranges.at(-1);
+        if (isMissing && !isFinal && isAdjacent && last !== undefined && computed === undefined) last.to = time;
+        else if (isMissing && !isFinal) ranges.push({ from: time, to: time });
+        isAdjacent = isMissing && !isFinal;
+      }
+      if (ranges.length === 0) continue;
+      const devices = stale.get(measurement) ?? [];
+      devices.push({ device, ranges: encodeRanges(ranges) });
+      stale.set(measurement, devices);
+    }
+    return stale;
+  }
+
+  #keep(time: bigint): void {
+    if (time >= this.#slice.changedFrom) this.kept = hullOf(this.kept, { start: time, end: time + 1n });
+  }
+
+  #count(): void {
+    if (++this.points > MAX_POINTS)
+      throw new RingtideError("QUERY_TOO_LARGE", `a repair compares at most ${MAX_POINTS} results at a time`);
+  }
+
+  #listedTargets(listed: readonly Target[]): OwnTargets {
+    const sources = this.#slice.units && new Set(this.#slice.units.flatMap(({ devices }) => devices));
+    const owns = ({ sourceDevice, column: { series } }: Target): boolean =>
+      sources?.has(sourceDevice ?? splitPath(series).slice(0, -1).join(".")) ?? true;
+    const targets = new Map(listed.filter(owns).map((target) => [pathOf(target), target]));
+    const devices = Array.from(new Set(targets.values().map(({ device }) => device)), splitPath);
+    const names = Array.from(targets.values(), ({ measurement }) => measurement);
+    return { patterns: { devices, names }, owns, owners: (_, path) => targets.get(path) };
+  }
+
+  /** `totals` has an entry for each column. */
+  #keyedTargets(statement: SelectIntoStatement, writes: readonly Pattern[], totals: readonly Target[]): OwnTargets {
+    const devices = targetDevicesOf(statement, writes, this.#slice.units);
+    const names = new Set(totals.map(({ measurement }) => measurement).filter((name) => !hasPlaceholder(name)));
+    return {
+      patterns: { devices: devices.patterns, names: [...names] },
+      owns: ({ device }) => devices.has(device),
+      owners: ({ device, measurement }) => (names.has(measurement) && devices.has(device) ? null : undefined),
+    };
+  }
+
+  /** The owner of a query need not be allowed to read its targets. */
+  async #readStored(
+    query: WorkingQuery,
+    devices: readonly Pattern[],
+    names: readonly string[],
+  ): Promise<ReadonlyMap<string, StoredSeries>> {
+    const stored = new Map<string, StoredSeries>();
+    const [device, name] = [devices[0], names[0]];
+    if (device === undefined || name === undefined) return stored;
+    const patterns = [...devices.map((nodes) => [...nodes, name]), ...names.map((one) => [...device, one])];
+    await readByDevice(openAll(query), selectOf(patterns, this.#slice.rows), (path, batch, measurements) => {
+      for (const [at, column] of batch.columns.entries()) {
+        const measurement = measurements[at] as string;
+        const key = `${path}.${measurement}`;
+        const series = stored.get(key) ?? { device: path, measurement, values: new Map() };
+        for (let row = 0; row < batch.rows && batch.times !== undefined; row++) {
+          const value = valueAt(column, row);
+          if (value === null) continue;
+          this.#count();
+          series.values.set(timeAt(batch.times, row), value);
+        }
+        if (series.values.size > 0) stored.set(key, series);
+      }
+    });
+    return stored;
+  }
+}
+
+/** The targets of the slice's units in one statement. */
+interface OwnTargets {
+  readonly patterns: { readonly devices: readonly Pattern[]; readonly names: readonly string[] };
+  readonly owns: (target: Target) => boolean;
+  /** Returns the target of a stored series, null if only rows could name it, and undefined if it is none of them. */
+  readonly owners: (series: StoredSeries, path: string) => Target | null | undefined;
+}
+
+function pathOf({ device, measurement }: Target): string {
+  return `${device}.${measurement}`;
+}
+
+/** Starts statements that see all series, whoever runs the query. */
+export function openAll(query: WorkingQuery): Open {
+  return (select, forms) =>
+    query.askLeaders((cluster) =>
+      executeQuery(select, cluster, { ...query.options, wildcardTypes: undefined, ...forms }),
+    );
+}

@@ -1,0 +1,259 @@
+import { hasCode, type RingtideError } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
+import { roughTicks } from "@ringtide/sql";
+import { isErrorOfTarget } from "../into/skipped-targets.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { Assignment } from "./assignment.ts";
+import { openAll } from "./comparison.ts";
+import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./definition.ts";
+import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
+import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
+import type { ChangedRange } from "./pending-changes.ts";
+import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
+import { type QueryParts, readAsCreator } from "./run.ts";
+import type { RunRange } from "./schedule.ts";
+import { aggregatesOf, selectOf } from "./source-reads.ts";
+import { divisionOfTranslated } from "./translated-run.ts";
+import { listUnits, type Unit } from "./units.ts";
+
+export interface TaskOrder {
+  /** `missed` windows may have no results yet. A `refresh` may begin before the query's first window. */
+  readonly kind: "changes" | "missed" | "refresh";
+  readonly changed: ChangedRange;
+  /** Called for results that may remain wrong. */
+  readonly report: (range: RunRange, reason: string) => void;
+}
+
+/** The limits of a slice. They shrink if one is too large for a query. */
+const MAX_DEVICES = 1000;
+const FIRST_WINDOWS = 256n;
+const MAX_WINDOWS = 8192n;
+/** After a slice with fewer points, the next one is longer. */
+const FEW_POINTS = 20_000;
+const GROWTH = 4n;
+/** How many windows the search for a margin reads first. */
+const MARGIN_WINDOWS = 4n;
+
+/** Recomputes the windows that some changes reach, one slice at a time. Its ranges contain the ends of those windows. */
+export class RepairTask {
+  /** All windows that end before this time are done. */
+  start: bigint;
+  readonly order: TaskOrder;
+  readonly #options: SessionServiceOptions;
+  readonly #parts: QueryParts;
+  readonly #assignment: Assignment;
+  #isPrepared = false;
+  #end: bigint;
+  #changedFrom: bigint;
+  /** Undefined if the query cannot be divided. */
+  #units: readonly Unit[] | undefined;
+  /** The first unit that is not done for the current range, and the points that the others had. */
+  #nextUnit = 0;
+  #points = 0;
+  #maxDevices = MAX_DEVICES;
+  #windows = FIRST_WINDOWS;
+  #maxWindows = MAX_WINDOWS;
+
+  constructor(options: SessionServiceOptions, parts: QueryParts, assignment: Assignment, order: TaskOrder) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#assignment = assignment;
+    this.order = order;
+    this.start = order.changed.start;
+    this.#end = order.changed.end;
+    this.#changedFrom = order.changed.start;
+  }
+
+  /** Does the next slice, and returns true if that was the last one. After an error, it can be called again. */
+  async step(definition: Definition): Promise<boolean> {
+    if (!this.#isPrepared) await this.#prepare(definition);
+    const slice = this.#nextSlice(definition);
+    if (slice === undefined) return true;
+    try {
+      await this.#repair(slice);
+    } catch (error) {
+      if (isMovedHorizon(error)) return false;
+      if (hasCode(error, "QUERY_TOO_LARGE", "QUERY_TIMEOUT") && this.#shrink(slice)) return false;
+      if (!isErrorOfTarget(error) && !hasCode(error, "QUERY_TOO_LARGE")) throw error;
+      // A run skips such targets too, as long as it can write others.
+      const { code, message } = error as RingtideError;
+      this.order.report(definition.grid.rowsOf(slice.range), `their repair failed with ${code}: ${message}`);
+    }
+    this.#nextUnit += slice.units?.length ?? Number.POSITIVE_INFINITY;
+    if (this.#nextUnit >= (this.#units?.length ?? 0)) await this.#advance(slice);
+    return this.#nextSlice(definition) === undefined;
+  }
+
+  async #prepare(definition: Definition): Promise<void> {
+    const { grid, reads } = definition;
+    const { kind, changed } = this.order;
+    const division = definition.translated
+      ? await divisionOfTranslated(this.#options, this.#parts, this.#assignment, definition)
+      : definition.division;
+    const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
+    this.#units = division && (await listUnits(read, reads, division, changed.devices));
+    const written = writtenRangeOf(definition, this.#assignment.next);
+    const first = kind === "refresh" ? changed.start : written.start;
+    const limits = { start: later(first, this.#unexpiredFrom(definition)), end: written.end };
+    if (kind === "refresh" && first < limits.start)
+      this.order.report(
+        { start: first, end: grid.rowsOf(limits).start },
+        "their source rows had expired before the query was created",
+      );
+    const { start, end, changedFrom } = kind === "changes" ? await this.#widen(definition, limits) : this.#asOrdered();
+    const finalBefore = await this.#reportFinal(definition, limits);
+    this.start = later(start, limits.start);
+    // A missed window gets its result from the rows that are left.
+    if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
+    this.#end = earlier(end, limits.end);
+    if (kind !== "missed" && end < limits.end) this.#end = grid.lastTimeOfFirstFrom(grid.floor(end - 1n)) + 1n;
+    this.#changedFrom = grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
+    this.#isPrepared = true;
+  }
+
+  #unexpiredFrom(definition: Definition): bigint {
+    return firstUnexpiredTime(this.#options, definition, this.#assignment.order.created);
+  }
+
+  #asOrdered(): RunRange & { readonly changedFrom: bigint } {
+    const { start, end } = this.order.changed;
+    return { start, end, changedFrom: start };
+  }
+
+  /** Extends the changed range to all results that depend on it. */
+  async #widen(definition: Definition, limits: RunRange): Promise<RunRange & { readonly changedFrom: bigint }> {
+    const { reach, reads, translated } = definition;
+    const { changed } = this.order;
+    const devices = changed.devices && changed.devices.size <= MAX_DEVICES ? [...changed.devices.keys()] : undefined;
+    const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, devices);
+    const counters = reads.flatMap((nodes) => reach.counters.map((name) => nodes.with(-1, name)));
+    const ticks = MARGIN_WINDOWS * windowTicksOf(definition, this.#options.precision);
+    const search = { read, counters, limits, ticks };
+    const before = reach.isMeter ? await marginBefore(search, changed.start) : undefined;
+    let end: bigint | undefined = changed.end + (translated?.lookBackTicks ?? 0n);
+    if (reach.forward === "newest" || end >= limits.end) end = undefined;
+    else if (reach.forward === "margin") end = await marginAfter(search, end);
+    else if (reach.forward === "next point") end = await afterNextPoints(read, reads, end);
+    return {
+      start: before?.start ?? changed.start,
+      end: end ?? limits.end,
+      changedFrom: before?.stepStart ?? changed.start,
+    };
+  }
+
+  /** Reports the changes in windows that start before their horizon. Returns the earliest horizon, if all have one. */
+  async #reportFinal(definition: Definition, limits: RunRange): Promise<bigint | undefined> {
+    const { grid, reads, division } = definition;
+    const { changed, report } = this.order;
+    const units = division === "device" ? this.#units : undefined;
+    const patterns = units !== undefined && units.length <= MAX_DEVICES ? seriesOfUnits(units) : reads;
+    if (patterns.length === 0) return undefined;
+    const horizons = await readHorizons(this.#options, patterns, this.#assignment.over.signal);
+    let lowest = horizons.highest;
+    for (const device of units?.map(({ devices }) => devices[0]) ?? [undefined]) {
+      const horizon = device === undefined ? horizons.highest : horizons.of(device);
+      lowest = horizon === undefined || lowest === undefined ? undefined : earlier(lowest, horizon);
+      const own = (device === undefined ? undefined : changed.devices?.get(device)) ?? changed;
+      const range = { start: later(own.start, limits.start), end: earlier(own.end, limits.end) };
+      const { start } = grid.rowsOf(range);
+      if (horizon !== undefined && range.start < range.end && start < horizon)
+        report({ start, end: grid.lastTimeOfFirstFrom(grid.floor(earlier(range.end, horizon) - 1n)) + 1n }, FINAL);
+    }
+    // Without units, a column may still have the horizon of its own device.
+    return units === undefined && definition.translated === undefined ? undefined : lowest;
+  }
+
+  #nextSlice(definition: Definition): Slice | undefined {
+    const { schedule, grid, reach } = definition;
+    const { next = schedule.first } = this.#assignment;
+    // The schedule goes back if the clocks were ahead.
+    const end = earlier(this.#end, writtenRangeOf(definition, next).end);
+    if (this.#units?.length === 0) return undefined;
+    const slice = {
+      assignment: this.#assignment,
+      definition,
+      units: this.#nextUnits(),
+      isMissed: this.order.kind === "missed",
+      changedFrom: this.#changedFrom,
+    };
+    if (reach.repeatsRuns) {
+      const border = firstRunFrom(definition, this.start);
+      const whole = rangeOfRun(definition, border);
+      const range = { start: later(whole.start, this.#unexpiredFrom(definition)), end: whole.end };
+      if (border >= next || range.start >= end) return undefined;
+      const isFirst = border <= schedule.first;
+      const removableFrom = grid.rowsOf(
+        isFirst ? { ...range, end: range.start } : rangeOfRun(definition, border - 1n),
+      ).end;
+      return { ...slice, border, range, removableFrom };
+    }
+    if (this.start >= end) return undefined;
+    const ticks = this.#windows * windowTicksOf(definition, this.#options.precision);
+    const range = { start: this.start, end: earlier(this.start + ticks, end) };
+    return { ...slice, border: next - 1n, range, removableFrom: grid.rowsOf(range).start };
+  }
+
+  /** Returns undefined for the whole query. */
+  #nextUnits(): readonly Unit[] | undefined {
+    const all = this.#units;
+    if (all === undefined) return undefined;
+    let end = this.#nextUnit;
+    for (let devices = 0; end < all.length && devices < this.#maxDevices; end++)
+      devices += all[end]?.devices.length ?? 0;
+    return all.slice(this.#nextUnit, end);
+  }
+
+  async #repair(slice: Slice): Promise<void> {
+    const { start, end } = slice.definition.grid.rowsOf(slice.range);
+    if (start >= end) return;
+    const { points, warning, unrepaired } = await repairSlice(this.#options, this.#parts, slice);
+    this.#points = Math.max(this.#points, points);
+    if (warning !== undefined) this.#assignment.warn(warning);
+    for (const [range, reason] of unrepaired) this.order.report(range, reason);
+  }
+
+  /** Returns false if the slice cannot be smaller. */
+  #shrink({ definition, range, units = [] }: Slice): boolean {
+    const windows = (range.end - range.start) / windowTicksOf(definition, this.#options.precision);
+    if (windows > 1n && !definition.reach.repeatsRuns) {
+      this.#windows = later(windows / GROWTH, 1n);
+      this.#maxWindows = this.#windows;
+    } else if (units.length > 1) this.#maxDevices = Math.ceil(units.length / Number(GROWTH));
+    else return false;
+    return true;
+  }
+
+  /** Continues after a range that all units have done. */
+  async #advance({ definition, border, range }: Slice): Promise<void> {
+    const { reach, schedule } = definition;
+    const after = reach.repeatsRuns ? schedule.rangeOf(border).end : range.end;
+    // The windows of other queries may have results without rows of their own.
+    const skips = this.#points === 0 && reach.forward === "none" && after < this.#end;
+    const start = skips ? later(after, await this.#nextPoint(definition, after)) : after;
+    if (this.#points < FEW_POINTS) this.#windows = earlier(this.#windows * GROWTH, this.#maxWindows);
+    this.start = start;
+    this.#nextUnit = 0;
+    this.#points = 0;
+  }
+
+  /** Returns the time of the first source row or stored result that windows from `time` on may have. */
+  async #nextPoint(definition: Definition, time: bigint): Promise<bigint> {
+    const { grid, reads, writes, timing, translated } = definition;
+    const back = translated === undefined ? 0n : roughTicks(timing.startBefore, this.#options.precision);
+    const range = { start: grid.rowsOf({ start: time, end: time }).start - back, end: this.#end };
+    const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
+    return await read(selectOf(reads, range), async (_, query) => {
+      let first = this.#end;
+      for (const patterns of [reads, writes])
+        first = (await aggregatesOf(openAll(query), selectOf(patterns, range, "min_time")))
+          .values()
+          .reduce(earlier, first);
+      return first;
+    });
+  }
+}
+
+/** Returns the first run that computes a window with `time` or later ticks. */
+function firstRunFrom({ schedule }: Definition, time: bigint): bigint {
+  return later(schedule.firstReading(time), schedule.first);
+}

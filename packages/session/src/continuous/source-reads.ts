@@ -1,0 +1,102 @@
+/* The queries that a repair makes beside the query's own. They select by patterns, so they serve both languages. */
+
+import { parentOf, splitSeries } from "@ringtide/common";
+import { type DialectRules, OWN_RULES, type QueryResult } from "@ringtide/query";
+import { callOf, type Expression, type SelectStatement } from "@ringtide/sql";
+import { type ColumnBatch, MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
+import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partitions.ts";
+import type { Pattern } from "../into/paths.ts";
+import type { WorkingQuery } from "../queries.ts";
+import { timeIs } from "./row-grid.ts";
+import type { RunRange } from "./schedule.ts";
+
+export const PATTERN_RULES: DialectRules = {
+  ...OWN_RULES,
+  fixesDepth: true,
+  hasNotes: false,
+  requiresSeries: false,
+  mixedNumbers: "rounded",
+};
+
+/** Starts a statement of `selectOf`. */
+export type Open = (select: SelectStatement, forms: Parameters<WorkingQuery["open"]>[1]) => Promise<QueryResult>;
+
+/** Runs a statement of `selectOf` as a query of its own. */
+export type Read = <T>(select: SelectStatement, read: (open: Open, query: WorkingQuery) => Promise<T>) => Promise<T>;
+
+const NOWHERE = { offset: 0, length: 0 };
+
+/** Selects every measurement of the patterns from each of their devices. Without `aggregate`, it selects rows. */
+export function selectOf(
+  patterns: readonly Pattern[],
+  { start = MIN_TIME, end = MAX_TIME }: Partial<RunRange>,
+  aggregate?: "min_time" | "max_time" | "count",
+): SelectStatement {
+  const names = new Set(patterns.map((nodes) => nodes.at(-1) as string));
+  const items = Array.from(names.has("*") ? ["*"] : names, (text): Expression => {
+    const series = { kind: "series", path: { text, place: NOWHERE } } as const;
+    return aggregate === undefined ? series : callOf(aggregate, [series]);
+  });
+  return {
+    kind: "select",
+    last: false,
+    items: items.map((expression) => ({ expression, alias: undefined })),
+    from: Array.from(new Set(patterns.map(parentOf)), (text) => ({ text, place: NOWHERE })),
+    where: callOf("and", [timeIs(">=", start), timeIs("<", end)]),
+    groupBy: undefined,
+    groupByLevels: undefined,
+    fill: [],
+    alignByDevice: true,
+    descending: false,
+    offset: 0,
+    limit: undefined,
+  };
+}
+
+/** Passes the rows of each device to `see`, with the measurements of their columns. */
+export async function readByDevice(
+  open: Open,
+  select: SelectStatement,
+  see: (device: string, rows: ColumnBatch, measurements: readonly string[]) => void,
+  forms: Parameters<Open>[1] = {},
+): Promise<void> {
+  const result = await open(select, {
+    ...partitionOptions(select),
+    rules: PATTERN_RULES,
+    keepsMissing: true,
+    ...forms,
+  });
+  try {
+    const measurements = result.sources?.().columns.map(({ series }) => series) ?? [];
+    for await (const partitions of partitionsOf(result, select))
+      for (const partition of partitions) see(partition.key ?? "", rowsOfPartition(partition), measurements);
+  } finally {
+    await result.batches[Symbol.asyncIterator]().return?.();
+  }
+}
+
+/** Returns the result of an aggregate for each series that has one, by path. */
+export async function aggregatesOf(open: Open, select: SelectStatement): Promise<ReadonlyMap<string, bigint>> {
+  const found = new Map<string, bigint>();
+  await readByDevice(open, select, (device, { columns }, measurements) => {
+    for (const [at, column] of columns.entries()) {
+      const value = valueAt(column, 0);
+      if (typeof value === "bigint") found.set(`${device}.${measurements[at]}`, value);
+    }
+  });
+  return found;
+}
+
+export function readAggregates(read: Read, select: SelectStatement): Promise<ReadonlyMap<string, bigint>> {
+  return read(select, (open) => aggregatesOf(open, select));
+}
+
+/** Lists the series that exist, without reading a point. */
+export async function listSeries(read: Read, patterns: readonly Pattern[]): Promise<readonly string[]> {
+  const counts = await readAggregates(read, selectOf(patterns, { end: MIN_TIME + 1n }, "count"));
+  return Array.from(counts.keys());
+}
+
+export function deviceOf(series: string): string {
+  return splitSeries(series).device;
+}
