@@ -1,11 +1,11 @@
-import type { RunningCluster } from "@ringtide/cluster";
+import type { RunningCluster, Written } from "@ringtide/cluster";
 import { hasCode, sleep } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { PlainFaultsOptions } from "../plain-cluster.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
-/** Name prefix of the queries that compute each window several times, where a late write would undo a newer one. */
+/** Name prefix of the queries that repair each window several times, so that a late write would undo a newer one. */
 const OVERLAPPING = "again";
 const LOOK_EVERY_MS = 8000;
 const LATE_WRITE_MS = 3000;
@@ -38,7 +38,7 @@ export class RunnerFaults {
       if (random.chance(0.6)) this.#setClock(Math.round(random.between(-1, 1) * random.pick([20_000, 3_600_000])));
       const runners = this.#cluster.nodes.filter(runsOverlapping);
       if (this.#cluster.world.nowMs > this.#goOnAtMs && runners.length > 0)
-        this.#pauseBeforeWrite(random.pick(runners));
+        this.pauseBeforeWrite(random.pick(runners), `root.${OVERLAPPING}`);
       this.start();
     });
   }
@@ -60,28 +60,45 @@ export class RunnerFaults {
     this.#aheadMs = aheadMs;
   }
 
-  #pauseBeforeWrite({ node, machine: { process }, name }: SimNode): void {
-    const data = node?.cluster.data;
-    if (data === undefined || process === undefined || Object.hasOwn(data, "write")) return;
+  /** Pauses the node before its next write to a database, until it has lost its queries. */
+  pauseBeforeWrite(node: SimNode, target: string, onPause?: () => void): void {
+    const { process } = node.machine;
     const { world } = this.#cluster;
-    const write = data.write.bind(data);
-    data.write = async (what, request) => {
-      if (!insertsInto(what, `root.${OVERLAPPING}`) || this.#isOver) return write(what, request);
-      Reflect.deleteProperty(data, "write");
-      this.#options.say(`${name} is paused before the write of a run`);
+    beforeWrite(node, target, async (write) => {
+      if (this.#isOver || process === undefined) return write();
+      this.#options.say(`${node.name} is paused before the write of a run`);
       this.#options.coverage.add("pause before the write of a run");
       process.pause();
-      this.#goOnAtMs = world.nowMs + this.#random.between(...PAUSE_MS);
-      world.network.owner.after(this.#goOnAtMs - world.nowMs, "goes on", () => process.resume());
+      onPause?.();
+      const pauseMs = this.#random.between(...PAUSE_MS);
+      this.#goOnAtMs = Math.max(this.#goOnAtMs, world.nowMs + pauseMs);
+      world.network.owner.after(pauseMs, "goes on", () => process.resume());
       try {
         await sleep(process.clock, 0);
-        return await write(what, request);
+        return await write();
       } catch (error) {
         if (hasCode(error, "OUTCOME_UNKNOWN")) this.#options.coverage.add("late write refused");
         throw error;
       }
-    };
+    });
   }
+}
+
+/** Lets `act` send the node's next write to a database, in place of whatever was waiting for another write. */
+export function beforeWrite(
+  { node }: SimNode,
+  target: string,
+  act: (write: () => Promise<Written>) => Promise<Written>,
+): void {
+  const data = node?.cluster.data;
+  if (data === undefined) return;
+  Reflect.deleteProperty(data, "write");
+  const write = data.write.bind(data);
+  data.write = (what, request) => {
+    if (!insertsInto(what, target)) return write(what, request);
+    Reflect.deleteProperty(data, "write");
+    return act(() => write(what, request));
+  };
 }
 
 function runsOverlapping({ node }: SimNode): boolean {

@@ -47,7 +47,7 @@ export class SourceModel {
       return `${sum} is not a sum of any of its ${rows.length} rows`;
     const missing = rows.findIndex((atMs, row) => atMs < readMs && Math.floor(sum / 2 ** row) % 2 === 0);
     if (missing < 0) return undefined;
-    return `${sum} lacks row ${missing}, acknowledged ${Math.round(readMs - (rows[missing] ?? 0))} ms before its run was due`;
+    return `${sum} lacks row ${missing}, acknowledged at ${Math.round(rows[missing] ?? 0)}`;
   }
 
   #rowsOf(device: string, start: number): number[] {
