@@ -186,11 +186,10 @@ export class GroupReader {
     );
   }
 
-  /** True when a read would first be tried on this node. Its rows then need no encoding. */
+  /** True when this node will most likely serve a read, whose rows then need no encoding. A silent leader may be just busy. */
   readsHere(group: GroupNumber, consistency: Consistency): boolean {
     const { self, leaders } = this.#parts;
-    const leader = consistency === "weak" ? 0 : leaders.liveLeaderOf(group);
-    return leader === 0 ? leaders.isHere(group) : leader === self;
+    return consistency === "weak" ? leaders.isHere(group) : leaders.leaderOf(group) === self;
   }
 
   /**
