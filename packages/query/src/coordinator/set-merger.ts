@@ -256,10 +256,9 @@ class Merger {
   readonly #cursors: readonly Cursor[];
   readonly #rendered: RenderedTags;
   readonly #batchRows: number;
-  /** The cursors that have the next set, and the first set of the others. */
+  /** The cursors that have the next set. */
   readonly #same: Cursor[] = [];
   #sameCount = 0;
-  #otherSet: TagSet | undefined;
   /** The cursors whose rows come next. It is reused for all rows. */
   readonly #tied: Cursor[] = [];
   /** The latest set of the result, and how many more rows it may have. */
@@ -308,7 +307,7 @@ class Merger {
     const { partitions, ends } = picks;
     for (let set = this.#findSet(open), hasRoom = true; hasRoom && set !== undefined; set = this.#findSet(open)) {
       const isNew = set !== this.#set;
-      if (isNew && this.#sameCount === 1 && this.#pickWholeSets(this.#same[0] as Cursor, picks)) continue;
+      if (isNew && this.#sameCount === 1 && this.#pickUnsharedSets(open, picks)) continue;
       if (isNew) this.#rowsLeft = this.#plan.maxRows ?? Number.POSITIVE_INFINITY;
       this.#set = set;
       const empty = this.#findEmpty();
@@ -344,21 +343,18 @@ class Merger {
   /** Returns the next set, and finds its cursors. Undefined if a group must be read before that is known. */
   #findSet(open: readonly Cursor[]): TagSet | undefined {
     let next: TagSet | undefined;
-    let other: TagSet | undefined;
     let count = 0;
     for (const cursor of open) {
       const { set } = cursor;
       if (set === undefined) return undefined;
       if (set === next) this.#same[count++] = cursor;
       else if (this.#precedes(set, next)) {
-        other = next;
         next = set;
         this.#same[0] = cursor;
         count = 1;
-      } else if (this.#precedes(set, other)) other = set;
+      }
     }
     this.#sameCount = count;
-    this.#otherSet = other;
     return next;
   }
 
@@ -371,8 +367,27 @@ class Merger {
     return undefined;
   }
 
-  /** Picks the cursor's next sets, as far as no other group has them and they fit. Returns false if there is none. */
-  #pickWholeSets(cursor: Cursor, picks: Picks): boolean {
+  /**
+   * Picks the next sets, as far as only one group has each and they fit. Returns false if there is none. The sets of a fleet
+   * alternate between the groups, so the cursors are kept in order instead of being searched for each.
+   */
+  #pickUnsharedSets(open: readonly Cursor[], picks: Picks): boolean {
+    const order = open.toSorted((a, b) => (this.#precedes(a.set as TagSet, b.set) ? -1 : 1));
+    const before = picks.partitions.length;
+    while (this.#pickWholeSets(order[0] as Cursor, order[1]?.set, picks)) {
+      const cursor = order[0] as Cursor;
+      const { set } = cursor;
+      if (set === undefined) break;
+      let at = 0;
+      for (; at + 1 < order.length && !this.#precedes(set, order[at + 1]?.set); at++)
+        order[at] = order[at + 1] as Cursor;
+      order[at] = cursor;
+    }
+    return picks.partitions.length > before;
+  }
+
+  /** Picks the cursor's next sets that precede `otherSet` and fit. Returns false if there is none. */
+  #pickWholeSets(cursor: Cursor, otherSet: TagSet | undefined, picks: Picks): boolean {
     const { sets, ends, batch } = cursor.message;
     if (picks.base !== undefined && picks.base !== batch.times.base) return false;
     const maxRows = this.#plan.maxRows ?? Number.POSITIVE_INFINITY;
@@ -383,7 +398,7 @@ class Merger {
     for (; run < sets.length; run++) {
       const set = sets[run] as TagSet;
       const next = ends[run] as number;
-      if (next > maxEnd || next - end > maxRows || !this.#precedes(set, this.#otherSet)) break;
+      if (next > maxEnd || next - end > maxRows || !this.#precedes(set, otherSet)) break;
       picks.partitions.push(set);
       picks.origins.push(cursor.number, run);
       picks.ends.push(next + shift);
