@@ -72,6 +72,7 @@ export { beginRemoval, type Removal } from "./removal.ts";
 export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, ResultValue, Row } from "./result.ts";
 export type { ClusterInfo, ExecuteOptions, InsertOptions, Session, WatchOptions } from "./session.ts";
 export { type SqlParameter, type SqlStatement, sql } from "./sql.ts";
+export type { Change, ChangeBatch, ChangedRow, SubscribeOptions } from "./subscribe.ts";
 export { Tablet, type TabletColumn, type TabletInput, type Times, tabletFromArrays, type Values } from "./tablet.ts";
 export type { Precision, TimeInput, TimeUnit } from "./time.ts";
 export type { WatchEvent, WatchRow } from "./watch.ts";

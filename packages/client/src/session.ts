@@ -7,6 +7,7 @@ import {
   msText,
   type Random,
   RingtideError,
+  randomId,
 } from "@ringtide/common";
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -20,6 +21,7 @@ import { completeOrRepeat } from "./result-failover.ts";
 import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
+import { type ChangeBatch, changeBatches, type SubscribeOptions } from "./subscribe.ts";
 import { type Precision, precisionOf } from "./time.ts";
 import { type WatchEvent, watchEvents } from "./watch.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
@@ -197,6 +199,21 @@ export class Session {
     const execute = (ofQuery: AbortSignal): Promise<Result> => this.execute(sql, { ...others, signal: ofQuery });
     const notesFallback = options.consistency !== "weak";
     return watchEvents({ sql, everyMs, signal, notesFallback, clock, sessionClosed: this.#endWatches.signal, execute });
+  }
+
+  /**
+   * Yields the changes of a subscription. Asking for the next batch acknowledges the previous one, so apply each batch
+   * within the loop. The loop ends when the session closes, and throws if its retries fail or `signal` is aborted.
+   *
+   * ```ts
+   * for await (const { changes } of session.subscribe("billing")) for (const change of changes) await apply(change);
+   * ```
+   */
+  subscribe(name: string, options: SubscribeOptions = {}): AsyncGenerator<ChangeBatch, void, undefined> {
+    const policy = this.#policy(options.signal);
+    const { session, random } = this.#settings;
+    const sessionClosed = this.#endWatches.signal;
+    return changeBatches({ ...options, name, session, id: randomId(random), policy, sessionClosed });
   }
 
   #bound(statement: string | SqlStatement, parameters: readonly SqlParameter[] | undefined): string {

@@ -15,6 +15,7 @@ import type { ClusterTime } from "./health/cluster-time.ts";
 import type { SourceContacts } from "./health/source-contacts.ts";
 import type { MetaState } from "./meta/state.ts";
 import type { StorageGroupChange } from "./meta/storage-groups.ts";
+import type { ClusterSubscriptions } from "./subscriptions/cluster-subscriptions.ts";
 import type { LeaderTask } from "./tasks/leader-tasks.ts";
 import type { ProgressNotes } from "./tasks/progress-notes.ts";
 import type { ClusterDeletions } from "./undo/cluster-deletions.ts";
@@ -49,6 +50,7 @@ export interface ClusterApi {
   readonly data: ClusterData;
   readonly changes: Omit<ClusterChanges, "readers">;
   readonly deletions: Omit<ClusterDeletions, "calls">;
+  readonly subscriptions: Pick<ClusterSubscriptions, "create" | "next">;
   /** This node's copy of the state that all nodes share. */
   readonly metaState: MetaState;
   /** Changes that state, or brings this node's copy up to date. */
@@ -60,6 +62,7 @@ export interface ClusterApi {
     | "writesWithoutLeader"
     | "catchUpMeta"
     | "catchUpMetaForWrite"
+    | "confirmMeta"
     | "hasCurrentMeta"
     | "isAlive"
     | "usage"

@@ -54,6 +54,7 @@ export {
   replicaIn,
   type SecretStatus,
 } from "./base/status.ts";
+export { completeUntilMs } from "./base/subscription-progress.ts";
 export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
 export {
   type ClusterVersion,
@@ -130,6 +131,7 @@ export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
 export { MetaState } from "./meta/state.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";
+export type { Subscription } from "./meta/subscriptions.ts";
 export { shorteningChanges } from "./meta/ttl-changes.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
 export { requireDispensable, requireOtherHolder } from "./node/dispensable.ts";

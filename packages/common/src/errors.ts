@@ -154,7 +154,16 @@ export const ERRORS = {
   USER_OWNS_QUERIES: wrongData(
     2026,
     411,
-    "Dropping the user would stop alerts or continuous queries. Run REASSIGN OWNED, or drop them first.",
+    "Dropping the user would stop alerts, continuous queries or subscriptions. Run REASSIGN OWNED, or drop them first.",
+  ),
+  SUBSCRIPTION_EXISTS: wrongData(2080, 300, "The subscription already exists."),
+  SUBSCRIPTION_NOT_FOUND: wrongData(2081, 300, "The subscription does not exist."),
+  SUBSCRIPTION_LIMIT: wrongData(2082, 411, "The limit of 64 subscriptions, or of 16 for one user, is reached."),
+  SUBSCRIPTION_TOKEN_INVALID: wrongData(2083, 411, "The token is damaged, or belongs to another subscription."),
+  SUBSCRIPTION_TOKEN_OUTDATED: wrongData(
+    2084,
+    411,
+    "A later batch was acknowledged, or another consumer has taken over. Call without a token to resume.",
   ),
   TEMPLATE_NOT_FOUND: wrongData(2030, 321, "The template does not exist."),
   TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),

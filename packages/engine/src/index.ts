@@ -1,4 +1,5 @@
 export type * from "./api.ts";
+export { SeriesPatterns } from "./changes/series-patterns.ts";
 export { withAliases, withoutAliases } from "./commands/aliases.ts";
 export { areSame } from "./commands/apply-schema.ts";
 export { checkPayload, LAST_TICKS, recoded } from "./commands/check.ts";

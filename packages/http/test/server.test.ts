@@ -13,6 +13,13 @@ it("says which paths and methods exist", async () => {
   expect(await ask(port, "GET /who", { upgrade: "h2c", connection: "upgrade, close" })).toBe("200 /");
 });
 
+it("matches one segment of a path with a placeholder", async () => {
+  const { port } = await serve({ routes: [route("/items/{name}/size", ({ path }) => ({ status: 200, body: path }))] });
+  expect(await ask(port, "GET /items/a/size")).toBe("200 /items/a/size");
+  for (const path of ["/items/size", "/items/a/b/size", "/items/a/other"])
+    expect(await ask(port, `GET ${path}`)).toMatch(/^404 /);
+});
+
 it("logs a bug with its path, but without the query string", async () => {
   const { port, lines } = await serve({ routes: [route("/bug", () => Promise.reject(new Error("a bug")))] });
   expect(await ask(port, "GET /bug?u=ann&p=secret")).toBe("500 INTERNAL: a bug");

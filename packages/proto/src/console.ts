@@ -6,6 +6,7 @@ import type { JobReport } from "./jobs.ts";
 import type { MovesReport, Problem, Remark, SiteReport, SyncReport } from "./operator.ts";
 import type { ProtocolsReport } from "./protocols.ts";
 import type { QueriesReport } from "./queries.ts";
+import type { SubscriptionReport } from "./subscriptions.ts";
 import type { UsageReport } from "./usage.ts";
 
 /** The response to `GET console/session` and `POST console/login`. */
@@ -153,6 +154,7 @@ export interface ConsoleTasks {
     readonly lagMs: number;
     readonly error?: string;
   }[];
+  readonly subscriptions: readonly SubscriptionReport[];
 }
 
 /** The response to `POST console/download`, which takes the parameters of `/sql` as a JSON object. */

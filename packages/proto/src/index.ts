@@ -36,6 +36,7 @@ export type * from "./mqtt-rules.ts";
 export type * from "./operator.ts";
 export type * from "./protocols.ts";
 export type * from "./queries.ts";
+export * from "./subscriptions.ts";
 export type * from "./usage.ts";
 
 /** The gRPC service name in proto/client.proto. */

@@ -52,6 +52,7 @@ export class Node {
     const stop = async (graceMs: number) => {
       readiness.stops();
       await node?.cluster.drain();
+      sessions?.subscriptions.stop();
       await endpoints.close("clients", graceMs);
       sessions?.shutdown();
       await node?.close();

@@ -14,10 +14,10 @@ import {
   typeName,
   type Value,
 } from "@ringtide/tsfile";
-import { csvLines, type ResultShape, shownRow, TextBuffer } from "@ringtide/tsfile/text";
+import { csvLines, jsonOf, type ResultShape, shownRow, TextBuffer } from "@ringtide/tsfile/text";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { formatOf, jsonOf, type ResultStyle, timeWriter } from "../src/sql-route/formats.ts";
+import { formatOf, type ResultStyle, timeWriter } from "../src/sql-route/formats.ts";
 
 const STYLE: ResultStyle = { format: "json", timeFormat: "ms", zone: "UTC", forSpreadsheets: false, precision: "ms" };
 

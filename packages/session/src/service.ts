@@ -31,6 +31,7 @@ import { SharedSessions } from "./shared-sessions.ts";
 import type { Executors } from "./statements/entry.ts";
 import { execute, needsOf } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
+import { Subscriptions } from "./subscriptions.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
@@ -115,6 +116,7 @@ export class SessionService {
         this.quotesKeywords,
       ),
       alerts: new Alerts(options, { guard: this.#guard, queries, runner: this.#runner }),
+      subscriptions: new Subscriptions(options, this.#guard),
       writes: new Writes(options.cluster),
       undo: new UndoStatements(options, this.#guard, queries.running),
       storageGroups: new StorageGroupStatements(options),
@@ -143,6 +145,10 @@ export class SessionService {
 
   get alerts(): Pick<Alerts, "states" | "receiversStatus"> {
     return this.#executors.alerts;
+  }
+
+  get subscriptions(): Pick<Subscriptions, "next" | "reports" | "stop"> {
+    return this.#executors.subscriptions;
   }
 
   get sessionCount(): number {

@@ -8,6 +8,7 @@ import { DATABASE_STATEMENTS } from "./statements/databases.ts";
 import type { Entries, Entry, Execution } from "./statements/entry.ts";
 import { SCHEMA_STATEMENTS } from "./statements/schema.ts";
 import { STORED_QUERY_STATEMENTS } from "./statements/stored-queries.ts";
+import { SUBSCRIPTION_STATEMENTS } from "./statements/subscriptions.ts";
 import { USER_STATEMENTS } from "./statements/users.ts";
 
 /** A kind of statement without an entry is a compile error here. */
@@ -18,6 +19,7 @@ export const STATEMENT_ENTRIES: Entries = {
   ...CLUSTER_STATEMENTS,
   ...USER_STATEMENTS,
   ...STORED_QUERY_STATEMENTS,
+  ...SUBSCRIPTION_STATEMENTS,
 };
 
 function entryOf({ kind }: Statement): Entry<Statement> {

@@ -68,7 +68,7 @@ function parseWith(read: Read, sql: string, options: ParseOptions): ParsedStatem
     if (!(error instanceof Fault)) throw error;
     const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(read, sql, options, syntax) : undefined;
     if (statement !== undefined) return statement;
-    const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
+    const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax) : undefined;
     const mayQuote = options.checksTimes === true && withoutPasswords(sql, syntax) === sql;
     const fault = refusal ?? (mayQuote ? withAdviceOnDate(sql, error) : error);
     throw explain(...withoutPasswordsIn(sql, fault, syntax));

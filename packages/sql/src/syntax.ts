@@ -43,6 +43,7 @@ export interface Syntax {
   readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
   readonly hasAlerts: boolean;
+  readonly hasSubscriptions: boolean;
   /** A name in backquotes is a series in any expression, and a quoted name finds an alias. See `needsQuotedNames`. */
   readonly resolvesQuotedNames: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
@@ -82,6 +83,7 @@ export const OWN_SYNTAX: Syntax = {
   takesAnySetting: false,
   hasDisableAlign: false,
   hasAlerts: true,
+  hasSubscriptions: true,
   resolvesQuotedNames: true,
   hasSubqueries: true,
   alwaysCountsRuns: false,

@@ -48,6 +48,7 @@ const WITH_SEVERAL = new Map([
   ["cleaner", ["READ_TIMESERIES", "DELETE_TIMESERIES"]],
   ["promoter", ["CREATE_USER", "GRANT_USER_PRIVILEGE"]],
   ["exporter", ["MAINTAIN", "READ_TIMESERIES"]],
+  ["subscriber", ["EXPORT", "READ_TIMESERIES"]],
 ]);
 
 beforeAll(async () => {
@@ -96,7 +97,7 @@ async function isAllowed(act: Try): Promise<boolean> {
       "PATH_NOT_FOUND",
     ]).toContain(
       code.replace(
-        /^(ALERT|TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
+        /^(ALERT|SUBSCRIPTION|TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
         "PATH_NOT_FOUND",
       ),
     );
@@ -218,6 +219,8 @@ const REQUESTS: readonly Request[] = [
 ];
 /** Only on http_port. Its response never ends. */
 const LIVE: Request = ["/live?q=SELECT+LAST+s+FROM+root.a.d", undefined];
+/** Only on http_port, and only for the owner. packages/testkit/test/subscriptions.long.test.ts checks its privileges. */
+const NEXT_CHANGES: Request = ["/subscriptions/{name}/next", ""];
 const INFLUXQL_READS = [
   "SHOW RETENTION POLICIES",
   "SHOW SERIES CARDINALITY",
@@ -282,9 +285,9 @@ async function rowsOfRoutes(): Promise<Call[]> {
 it("the table has every HTTP route, except those that only refuse the table model, Flux or Prometheus", async () => {
   // The list omits the console's calls, which are no public API. test/e2e/console checks their privileges.
   const { text } = await send(`http://${node().http}/unknown`);
-  const listed = text.match(/(?<=\s)\/[\w/-]+(?:\.json)?/g) ?? [];
+  const listed = text.match(/(?<=\s)\/[\w/{}-]+(?:\.json)?/g) ?? [];
   const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query|api\/v1\/prom\/)/.test(path));
-  expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf), routeOf(LIVE)]));
+  expect(new Set(mounted)).toEqual(new Set([...PAGES, ...[...REQUESTS, LIVE, NEXT_CHANGES].map(routeOf)]));
 });
 
 it("the table has every operator command, except those that other tests try with privileges on paths", () => {
@@ -298,7 +301,7 @@ it("the table has every operator command, except those that other tests try with
 it("each HTTP route rejects a wrong password, audits it, and delays further guesses", async () => {
   const guess = async (user: string, [path, body]: Request) =>
     expect((await send(`http://${node().http}${path}`, body, basic(user, "wrong"))).status, path).toBe(401);
-  for (const [at, request] of [...REQUESTS, LIVE].entries()) {
+  for (const [at, request] of [...REQUESTS, LIVE, NEXT_CHANGES].entries()) {
     const user = `guesser${at}`;
     await guess(user, request);
     const isAudited = (line: string) => ["log-in refused", user, "http_port"].every((part) => line.includes(part));
@@ -335,8 +338,8 @@ it("each call needs the privilege that the manual names, on every port", async (
       }),
     );
     rows.push([sql === "a tablet" ? "tablets" : statementName(sql), own]);
-    // The dialects of IoTDB have no alerts.
-    if (/ ALERTS?\b/.test(sql)) continue;
+    // The dialects of IoTDB have no alerts and no subscriptions.
+    if (/ (?:ALERT|SUBSCRIPTION)S?\b/.test(sql)) continue;
     const theirs = await whoMay(async (user) => {
       const client = clients.get(user);
       if (sql !== "a tablet") return (await client?.execute(sql))?.status.code !== NO_PERMISSION;

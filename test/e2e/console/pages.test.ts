@@ -197,10 +197,15 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await shell(await commandOf(card(page, "Last repair")));
     await card(page, "Last repair").getByText("It found no damage.").waitFor();
 
-    await page.getByRole("link", { name: "Open an example" }).click();
-    await page.getByRole("button", { name: "Run", exact: true }).click();
-    await expect.poll(() => valuesOf("SHOW CONTINUOUS QUERIES")).toHaveLength(1);
-    await goTo(page, "Tasks");
+    for (const title of ["Subscriptions", "Continuous queries"]) {
+      await card(page, title).getByRole("link", { name: "Open an example" }).click();
+      await page.getByRole("button", { name: "Run", exact: true }).click();
+      await expect.poll(() => valuesOf(`SHOW ${title}`)).toHaveLength(1);
+      await goTo(page, "Tasks");
+    }
+    await expect
+      .poll(() => rowsOf(page, "Subscriptions"))
+      .toEqual([expect.stringMatching(/^billing \| root.plant.\*\* \| root \| never read \| [\d.]+ m?(s|in)$/)]);
     await expect
       .poll(() => rowsOf(page, "Continuous queries"))
       .toEqual([expect.stringMatching(/^hourly \| .* \| active \| \d \| none$/)]);

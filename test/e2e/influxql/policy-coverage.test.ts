@@ -306,6 +306,9 @@ describe("after CREATE DATABASE x WITH NAME raw", () => {
     }
     await session.execute(alertOn("aliased", "root.x.**"));
     expect(await cellsOf("SHOW ALERTS")).toContain(alertOn("aliased", "root.x/raw.**"));
+    await session.execute("CREATE SUBSCRIPTION aliased ON root.x.**");
+    expect(await cellsOf("SHOW SUBSCRIPTIONS")).toContain("root.x/raw.**");
+    await session.execute("DROP SUBSCRIPTION aliased");
     await session.execute("CREATE CQ hourly BEGIN SELECT avg(v) INTO root.hourly.m(v) FROM root.x.m GROUP BY (1h) END");
     expect((await cellsOf("SHOW CONTINUOUS QUERIES")).join()).toContain("FROM root.x/raw.m GROUP");
     expect(await notesOf("DELETE FROM root.x.m.v WHERE time = 1")).toContain(

@@ -3,6 +3,26 @@ import { expect, it } from "vitest";
 import type { LocalCluster } from "../../support/local-cluster.ts";
 
 export function clientScenarios(cluster: LocalCluster): void {
+  it("a subscription delivers existing, late and deleted rows, and continues on another node", async () => {
+    const db = await cluster.connect();
+    await db.run("INSERT INTO root.subscribed.d(time, v) VALUES (1000000, 1.5)");
+    await db.run("CREATE SUBSCRIPTION smoke ON root.subscribed.** FROM START");
+    const { value: first } = await db.session.subscribe("smoke").next();
+    expect(first?.changes).toMatchObject([{ kind: "rows", rows: [{ time: 1_000_000, values: [1.5] }] }]);
+    await db.run("INSERT INTO root.subscribed.d(time, v) VALUES (1, 0.5)");
+    await db.run("DELETE FROM root.subscribed.d.v WHERE time = 1000000");
+    const response = await fetch(`http://${cluster.node(3).http}/subscriptions/smoke/next?ack=${first?.token}`, {
+      method: "POST",
+    });
+    expect(await response.json()).toMatchObject({
+      changes: [
+        { kind: "delete", devices: ["root.subscribed.d"], from: "1000000", to: "1000000" },
+        { kind: "rows", rows: [["root.subscribed.d", "1", 0.5]] },
+      ],
+    });
+    await db.run("DROP SUBSCRIPTION smoke");
+  });
+
   it("writes tablets of every type, and reads them from memory and from files", async () => {
     const db = await cluster.connect();
     const columns = [

@@ -49,6 +49,7 @@ const METHODS: readonly (readonly [endpoint: Endpoint, method: string, send: Sen
   ["client", "Copy", call],
   ["client", "Execute", collect],
   ["client", "Sums", collect],
+  ["client", "NextChanges", collect],
   ["client", "Insert", exchange],
   ["sync", "Greet", call],
   ["sync", "Sums", collect],

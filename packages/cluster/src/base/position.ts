@@ -14,7 +14,7 @@ export type Position = readonly PositionRun[];
 export const START_POSITION: Position = [];
 
 /** Groups have one run each, unless they have split unevenly. */
-const MAX_RUNS = 4096;
+export const MAX_RUNS = 4096;
 
 export const POSITION: Schema<Position> = v.pipe(
   listOf(v.strictTuple([COUNT, COUNT, COUNT, COUNT]), MAX_RUNS),
@@ -39,7 +39,11 @@ export function logPositionIn(position: Position, slots: readonly SlotRun[]): Lo
 }
 
 /** Returns the position with a group's slots at another log position. */
-export function withLogPosition(position: Position, slots: readonly SlotRun[], { index, history }: LogPosition): Position {
+export function withLogPosition(
+  position: Position,
+  slots: readonly SlotRun[],
+  { index, history }: LogPosition,
+): Position {
   let runs = position;
   for (const [from, to] of slots) {
     const others = runs.flatMap(([first, end, ...place]): PositionRun[] => [

@@ -13,6 +13,7 @@ import { MQTT_RULE_COMMAND } from "./mqtt-rules.ts";
 import { PLAN_COMMAND } from "./plan-command.ts";
 import { SOURCE_COMMAND } from "./sources.ts";
 import { STORAGE_GROUP_COMMAND } from "./storage-groups.ts";
+import { SUBSCRIPTION_COMMAND } from "./subscriptions.ts";
 import { TEMPLATE_COMMAND } from "./templates.ts";
 import { VERSION_COMMAND } from "./versions.ts";
 import { WIDENING_NOTE } from "./widenings.ts";
@@ -35,6 +36,7 @@ export const PARTS = {
   deletions: DELETION_COMMAND,
   widenings: WIDENING_NOTE,
   dashboards: DASHBOARD_COMMAND,
+  subscriptions: SUBSCRIPTION_COMMAND,
 } as const;
 
 export type PartName = keyof typeof PARTS;
@@ -60,6 +62,8 @@ const FREEING_KINDS: ReadonlySet<MetaCommand["kind"]> = new Set([
   "dropFeed",
   "endExport",
   "forgetExport",
+  // Expiry waits for subscriptions.
+  "dropSubscription",
   // Read-only mode refuses deletions, and a restored cluster expires nothing before its first day is noted.
   "setMode",
   "noteFirstDay",

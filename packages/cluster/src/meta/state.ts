@@ -44,6 +44,7 @@ import type { Policies } from "./policies.ts";
 import { Requests } from "./requests.ts";
 import { type SourcePlan, Sources } from "./sources.ts";
 import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
+import { type Subscription, Subscriptions } from "./subscriptions.ts";
 import { Templates } from "./templates.ts";
 import { Versions } from "./versions.ts";
 import { Widenings } from "./widenings.ts";
@@ -84,6 +85,7 @@ function makeParts(formation: FormationRecord) {
     deletions,
     widenings: new Widenings(),
     dashboards: new Dashboards(access),
+    subscriptions: new Subscriptions(access),
   } satisfies AnyParts;
 }
 
@@ -191,6 +193,11 @@ export class MetaState {
 
   get dashboards(): Pick<Dashboards, "list" | "find" | "mayChange"> {
     return this.#parts.dashboards;
+  }
+
+  /** Returns the same array until a subscription or its saved progress changes. */
+  get subscriptions(): readonly Subscription[] {
+    return this.#parts.subscriptions.list;
   }
 
   get deletions(): ListedDeletions {
@@ -351,13 +358,17 @@ export class MetaState {
     const { deletions } = this.#parts;
     const nextDeletion = deletions.firstNumber + deletions.list.length;
     const outcome = this.#refusalOf(command) ?? parts[part].execute(command);
-    if (outcome.ok) this.#follow(command, nextDeletion);
-    return outcome;
+    if (!outcome.ok) return outcome;
+    this.#follow(command, nextDeletion);
+    if (command.kind !== "reassignQueries") return outcome;
+    return { ok: true, affected: outcome.affected + this.#parts.subscriptions.reassign(command.from, command.to) };
   }
 
   /** Returns the refusal of a command by another part than its own. */
   #refusalOf(command: MetaCommand): ApplyOutcome | undefined {
-    return command.kind === "dropUser" ? this.#parts.continuousQueries.refusalToDrop(command.user) : undefined;
+    if (command.kind !== "dropUser") return undefined;
+    const { continuousQueries, subscriptions } = this.#parts;
+    return continuousQueries.refusalToDrop(command.user) ?? subscriptions.refusalToDrop(command.user);
   }
 
   /** Applies the effects that a command of one part has on other parts. Its deletions begin at `firstDeletion`. */

@@ -43,6 +43,7 @@ import { StateReports } from "../repair/state-reports.ts";
 import { StateWatch } from "../repair/state-watch.ts";
 import { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
+import { ClusterSubscriptions } from "../subscriptions/cluster-subscriptions.ts";
 import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
@@ -84,6 +85,7 @@ export class RunningCluster implements ClusterApi {
   readonly data: ClusterData;
   readonly changes: ClusterChanges;
   readonly deletions: ClusterDeletions;
+  readonly subscriptions: ClusterSubscriptions;
   readonly trash: Trash;
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
@@ -167,6 +169,7 @@ export class RunningCluster implements ClusterApi {
     this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, metrics, isMember });
     this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
     this.progressNotes = new ProgressNotes(common);
+    this.subscriptions = new ClusterSubscriptions({ ...common, random, time, changes: this.changes });
     this.#diskShares = new DiskShares({ options, diskWatch: start.diskWatch, metaState: state, replicas });
     this.#guard = new DiskGuard(options, start.syncs);
     this.#moves = this.#createMoves();
@@ -177,11 +180,10 @@ export class RunningCluster implements ClusterApi {
     this.examination = new Examination(repair);
     this.losses = new Losses({ ...repair, lostFiles, statuses });
     this.comparison = new Comparison(repair);
-    const reports = new StateReports(repair);
-    this.stateReports = reports;
-    const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
+    this.stateReports = new StateReports(repair);
+    const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports: this.stateReports };
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.compareSoon() });
-    this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
+    this.#states = new StateWatch({ ...repair, reports: this.stateReports, comparison: this.comparison });
     const tasks = { ...common, peers, absences, time, livenessOf: (id: NodeId) => this.#versionsOf(id), statuses };
     this.#versionTasks = versionTasks(tasks);
     this.#tasks = [...leaderTasks(tasks), ...this.#versionTasks];
@@ -434,6 +436,7 @@ export class RunningCluster implements ClusterApi {
     this.#replaced.tick();
     this.#start.generations.task.tick();
     this.progressNotes.task.tick();
+    this.subscriptions.task.tick();
     for (const task of this.#ownTasks) task.tick();
     for (const replica of this.#replicas) replica.tick();
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();

@@ -39,7 +39,7 @@ const CHOICES = [
 ];
 
 function replacementsOfSameType(value: unknown): readonly unknown[] {
-  if (typeof value === "boolean") return [];
+  if (typeof value === "boolean" || value === null) return [];
   if (typeof value === "number") return NUMBERS;
   if (typeof value === "string") return CHOICES.find((choices) => choices.includes(value)) ?? TEXTS;
   if (Array.isArray(value)) return LIST_LENGTHS.map((length) => Array.from({ length }, () => value[0]));

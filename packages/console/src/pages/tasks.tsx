@@ -1,6 +1,6 @@
 /* The work that the cluster does in the background, and how far behind it is. */
 
-import type { ConsoleTasks, JobReport, TaskReport } from "@ringtide/proto";
+import type { ConsoleTasks, JobReport, SubscriptionReport, TaskReport } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { report } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
@@ -24,6 +24,7 @@ export function TasksPage(): JSX.Element {
             <Repair job={data.job} />
           </div>
           <ContinuousQueries queries={data.continuousQueries} />
+          <Subscriptions tasks={data} />
           <Sync report={data.sync} />
           <Exports tasks={data.exports.tasks} />
         </>
@@ -120,6 +121,51 @@ function ContinuousQueries({ queries }: { readonly queries: readonly ContinuousQ
         <p class="muted">
           None. A continuous query keeps aggregates up to date, such as hourly means.{" "}
           <a href={href("sql", { q: EXAMPLE_QUERY })}>Open an example</a>
+        </p>
+      )}
+    </Card>
+  );
+}
+
+const SUBSCRIPTION_STATES: Readonly<Record<SubscriptionReport["state"], readonly [string, Tone]>> = {
+  new: ["never read", "neutral"],
+  active: ["active", "good"],
+  behind: ["behind", "warning"],
+  denied: ["denied", "bad"],
+};
+
+function subscriptionColumns(nowMs: number): readonly TableColumn<SubscriptionReport>[] {
+  return [
+    { title: "Name", cell: ({ name }) => <strong class="text">{name}</strong> },
+    {
+      title: "Pattern",
+      kind: "wide",
+      cell: ({ pattern, state, lastGapMs }) => (
+        <>
+          <code>{pattern}</code>
+          {state === "denied" && <small>Its owner lacks READ_TIMESERIES on the pattern.</small>}
+          {lastGapMs !== undefined && <small>Last gap: {ageText(nowMs - lastGapMs)} ago</small>}
+        </>
+      ),
+    },
+    { title: "Owner", cell: ({ user }) => <span class="text">{user}</span> },
+    {
+      title: "State",
+      cell: ({ state }) => <Badge tone={SUBSCRIPTION_STATES[state][1]}>{SUBSCRIPTION_STATES[state][0]}</Badge>,
+    },
+    { title: "Lag", kind: "number", cell: ({ lagMs }) => lagText(lagMs / 1000) },
+  ];
+}
+
+function Subscriptions({ tasks: { subscriptions, nowMs } }: { readonly tasks: ConsoleTasks }): JSX.Element {
+  return (
+    <Card title="Subscriptions">
+      {subscriptions.length > 0 ? (
+        <Table label="Subscriptions" columns={subscriptionColumns(nowMs)} rows={subscriptions} />
+      ) : (
+        <p class="muted">
+          None. A subscription lets a program fetch all new, late and deleted rows.{" "}
+          <a href={href("sql", { q: "CREATE SUBSCRIPTION billing ON root.plant.**" })}>Open an example</a>
         </p>
       )}
     </Card>

@@ -15,7 +15,10 @@ const sql = (statement: string): string => `send ${statement} to POST /sql`;
  * placeholders that are invalid in a statement, because an example name could exist.
  */
 const ADVICE: readonly (readonly [names: RegExp, advice: string])[] = [
-  [/SUBSCRIPTIONS?$/, "ringtide sync sends rows to another cluster, and ringtide export writes them to tables"],
+  [
+    /SUBSCRIPTIONS?$/,
+    "CREATE SUBSCRIPTION in SQL lets a program fetch changes, ringtide sync sends rows to another cluster, and ringtide export writes them to tables",
+  ],
   [/^DROP SHARD/, "there are no shards; use DELETE WHERE time >= <start> AND time < <end>"],
   [/^SHOW SHARD/, "there are no shards; nodetool status lists the groups and their replicas"],
   [/^SHOW (STATS|DIAGNOSTICS)/, `read GET /metrics, or ${sql("SHOW CLUSTER")}`],

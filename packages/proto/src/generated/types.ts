@@ -275,6 +275,20 @@ export interface CancelResponse {
 }
 export const CancelResponse: MessageType<CancelResponse> = messageType("CancelResponse", ringtide.v1["CancelResponse"] as never);
 
+export interface NextChangesRequest {
+  readonly session: number;
+  readonly subscription: string;
+  /** The token of the last batch that the consumer has applied. Empty to resume at the saved position. */
+  readonly ack: string;
+  /** How long to wait for a change, up to 60,000. */
+  readonly waitMs: number;
+  /** Optional, without `ack`: a random number that stays the same when the request is retried. A delayed attempt then does not count as another consumer. */
+  readonly consumer: number;
+  /** The limit on the size of the changes, from 256 to 1,048,576. 0 for the latter. */
+  readonly maxBytes: number;
+}
+export const NextChangesRequest: MessageType<NextChangesRequest> = messageType("NextChangesRequest", ringtide.v1["NextChangesRequest"] as never);
+
 export interface NodeStatusRequest {
 }
 export const NodeStatusRequest: MessageType<NodeStatusRequest> = messageType("NodeStatusRequest", ringtide.v1["NodeStatusRequest"] as never);

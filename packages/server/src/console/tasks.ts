@@ -20,6 +20,7 @@ export async function tasksReport(
     sync: syncReport(facts),
     exports: exportsReport(facts),
     job: jobReportOf(jobs),
+    subscriptions: sessions.subscriptions.reports(),
     continuousQueries: states.map(({ name, sql, state, node, lagMs, error }) => ({
       ...{ name, sql, state, lagMs },
       ...(node !== 0 && { node }),

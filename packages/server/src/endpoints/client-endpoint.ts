@@ -22,6 +22,7 @@ import {
   ExecuteResponse,
   encodeMessage,
   JsonResponse,
+  NextChangesRequest,
   NodeStatusRequest,
   OpenSessionRequest,
   OpenSessionResponse,
@@ -124,6 +125,7 @@ function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
     },
     serverStream: {
       Execute: (bytes, caller, signal) => execute({ readiness, calls }, bytes, caller, signal),
+      NextChanges: (bytes, caller, signal) => nextChanges({ readiness, calls }, bytes, caller, signal),
       Sums: async function* (bytes, caller, signal) {
         const node = readiness.require();
         const principal = await node.sessions.logIn(callerOf(caller, "client"));
@@ -253,6 +255,38 @@ async function* execute(
     });
   } catch (error) {
     calls.failed(error);
+    throw asClientError(error);
+  }
+}
+
+async function* nextChanges(
+  { readiness, calls }: ClientEndpointParts,
+  bytes: Uint8Array,
+  caller: Caller,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  try {
+    const {
+      session,
+      subscription: name,
+      ack,
+      consumer,
+      waitMs,
+      maxBytes,
+    } = decodeMessage(NextChangesRequest, bytes, "next changes");
+    const { sessions } = readiness.require();
+    const { principal } = sessions.session(session, holderOf(caller));
+    const request = {
+      name,
+      token: ack || undefined,
+      consumer: consumer || undefined,
+      waitMs,
+      maxBytes: maxBytes || undefined,
+      signal,
+    };
+    yield encodeMessage(JsonResponse, { json: await sessions.subscriptions.next(principal, request) });
+  } catch (error) {
+    if (!signal.aborted) calls.failed(error);
     throw asClientError(error);
   }
 }

@@ -2,7 +2,8 @@
 
 import { type Clock, Pacer, type RingtideError } from "@ringtide/common";
 import type { LastEvent } from "@ringtide/tsfile";
-import { errorJson, jsonOf, type ResultStyle, timeWriter } from "../sql-route/formats.ts";
+import { jsonOf } from "@ringtide/tsfile/text";
+import { errorJson, type ResultStyle, timeWriter } from "../sql-route/formats.ts";
 
 /** Tells an EventSource how many milliseconds to wait before it reconnects. */
 export const RETRY_FIELD = "retry: 1000\n";

@@ -8,6 +8,7 @@ import { ConnectionMetrics } from "./connection-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { HealthMetrics } from "./health-metrics.ts";
+import { SubscriptionMetrics } from "./subscription-metrics.ts";
 
 interface ServingMetricsParts {
   readonly metrics: Metrics;
@@ -192,6 +193,7 @@ export class NodeMetrics {
         readonly copies: CopyMetrics;
         readonly backups: BackupMetrics;
         readonly alerts: AlertMetrics;
+        readonly subscriptions: SubscriptionMetrics;
         readonly health: HealthMetrics;
       }
     | undefined;
@@ -239,6 +241,7 @@ export class NodeMetrics {
         copies: new CopyMetrics(metrics),
         backups: new BackupMetrics(metrics),
         alerts: new AlertMetrics(metrics),
+        subscriptions: new SubscriptionMetrics(metrics),
         health: new HealthMetrics(metrics, clock, readiness.serving.cluster),
       };
       this.#ofCluster.serving.read(readiness.serving);
@@ -249,6 +252,7 @@ export class NodeMetrics {
       this.#ofCluster.copies.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
       this.#ofCluster.alerts.read(readiness.serving);
+      this.#ofCluster.subscriptions.read(readiness.serving);
       await this.#ofCluster.health.read();
     }
     return metrics.render();

@@ -27,6 +27,7 @@ import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { changedStatementsOf, statementRemarks } from "./statement-upgrade.ts";
+import { subscriptionProblems, subscriptionRemarks } from "./subscription-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 import { timeProblems, timeRemarks } from "./time.ts";
 import { expiringTokensOf, tokenProblems, tokenRemarks } from "./token-problems.ts";
@@ -87,6 +88,7 @@ export async function evidenceOf(
     isReadOnly: cluster.metaState.isReadOnly,
     policies: cluster.metaState.policies.map,
     affectedByDefaults: sessions.defaultPolicies.affected(),
+    subscriptions: sessions.subscriptions.reports(),
     alerts: sessions.alerts.states(facts.statuses.values(), principal && { principal }),
     changedStatements: await changedStatementsOf(cluster, serving.clock),
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
@@ -111,6 +113,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     moveProblems,
     syncProblems,
     exportProblems,
+    subscriptionProblems,
     backupProblems,
     continuousProblems,
     alertProblems,
@@ -132,6 +135,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     siteRemarks,
     diskRemarks,
     trashRemarks,
+    subscriptionRemarks,
     continuousRemarks,
     alertRemarks,
     statementRemarks,

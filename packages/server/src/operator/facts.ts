@@ -16,7 +16,15 @@ import {
   type Precision,
   RingtideError,
 } from "@ringtide/common";
-import type { ChangeFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
+import type {
+  ChangeFeed,
+  DeletedExport,
+  ExportTask,
+  LastBackup,
+  MqttRule,
+  NodeNotice,
+  SubscriptionReport,
+} from "@ringtide/proto";
 import type { AffectedObject, AlertState, ContinuousState } from "@ringtide/session";
 import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
@@ -78,6 +86,7 @@ export interface Evidence extends ClusterFacts {
   readonly continuousQueries?: readonly ContinuousState[];
   readonly alerts?: readonly AlertState[];
   readonly policies?: PolicyMap;
+  readonly subscriptions?: readonly SubscriptionReport[];
   readonly affectedByDefaults?: readonly AffectedObject[];
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */

@@ -7,12 +7,12 @@ import {
   csvField,
   csvLines,
   headerOf,
+  jsonOf,
   type ResultShape,
   type RowSyntax,
   RowWriter,
   shownCell,
   TimeWriter,
-  textOf,
 } from "@ringtide/tsfile/text";
 import type { SqlRequest, TimeFormat } from "./request.ts";
 
@@ -104,13 +104,6 @@ function rowWriters({ columns }: ResultShape, syntax: RowSyntax, style: ResultSt
   );
   const types = columns.map(({ type }) => type);
   return (batch) => new RowWriter(batch, types, syntax, times);
-}
-
-/** INT64 is a string, because many parsers round it. So are NaN and the infinities, which JSON lacks. */
-export function jsonOf(value: Value | null): string {
-  if (typeof value === "string" || value === null) return JSON.stringify(value);
-  const isBare = typeof value === "boolean" || Number.isFinite(value);
-  return isBare ? textOf(value) : `"${textOf(value)}"`;
 }
 
 export function errorJson(error: RingtideError): string {

@@ -1,7 +1,8 @@
 /* The OpenAPI description of http_port. docs/openapi.json is generated from it. */
 
+import { BATCH_LIMITS } from "@ringtide/proto";
 import { WATCH_LIMITS } from "@ringtide/tsfile";
-import { CHOICES, LIVE_PARAMETERS, MAX_TIMEOUT_MS, type Parameter } from "./request.ts";
+import { CHOICES, LIVE_PARAMETERS, MAX_TIMEOUT_MS, NEXT_PATH, type Parameter } from "./request.ts";
 import { WORKBOOK_TYPE } from "./workbook.ts";
 
 type Part = Readonly<Record<string, unknown>>;
@@ -84,6 +85,56 @@ function live(): Part {
     default: SQL_RESPONSES["default"],
   };
   return { operationId: "live", summary: "Repeats a SELECT LAST, and streams what changes.", parameters, responses };
+}
+
+const listOf = (items: Part): Part => ({ type: "array", items });
+const object = (properties: Part): Part => ({ type: "object", required: Object.keys(properties), properties });
+
+function changeBatch(): Part {
+  const time = { ...TEXT, description: "An integer in the batch's precision. Both ends of a range are inclusive." };
+  const row = { type: "array", description: "The device, the time, and a value or null for each column.", items: {} };
+  const changes = [
+    object({ kind: choice(["rows"]), columns: listOf(object({ name: TEXT, type: TEXT })), rows: listOf(row) }),
+    object({ kind: choice(["delete"]), from: time, to: time, measurements: listOf(TEXT), devices: listOf(TEXT) }),
+    object({
+      kind: choice(["gap"]),
+      cause: choice(["expired", "deletions", "damage", "fork"]),
+      from: time,
+      to: time,
+      devices: { type: ["array", "null"], items: TEXT, description: "Null if any device may be affected." },
+    }),
+  ];
+  return object({
+    token: TEXT,
+    hasMore: { type: "boolean" },
+    precision: choice(["ms", "us", "ns"]),
+    changes: listOf({ oneOf: changes }),
+  });
+}
+
+function nextChanges(): Part {
+  const { maxWaitMs, minBytes, maxBytes } = BATCH_LIMITS;
+  const wait = { type: "integer", minimum: 0, maximum: maxWaitMs, default: 0 };
+  const size = { type: "integer", minimum: minBytes, maximum: maxBytes, default: maxBytes };
+  const ack = "The token of the last applied batch. Without it, the caller takes over at the saved position.";
+  return {
+    operationId: "nextChanges",
+    summary: "Acknowledges a batch of a subscription, and returns the next one.",
+    parameters: [
+      { name: "name", in: "path", required: true, description: "The subscription.", schema: TEXT },
+      { name: "ack", in: "query", description: ack, schema: TEXT },
+      { name: "wait_ms", in: "query", description: "How long to wait for a change.", schema: wait },
+      { name: "max_bytes", in: "query", description: "The limit on the size of the changes.", schema: size },
+    ],
+    requestBody: {
+      description: "Any of the query parameters, as a form.",
+      content: content("application/x-www-form-urlencoded", { type: "object" }),
+    },
+    responses: {
+      200: { description: "The changes, to be applied in order.", content: content("application/json", changeBatch()) },
+      default: { description: "An error. 503 has Retry-After.", content: content("application/json", SQL_ERROR) },
+    },
+  };
 }
 
 const WRITES = {
@@ -175,6 +226,7 @@ export const OPENAPI = {
       },
     },
     "/live": { get: live() },
+    [NEXT_PATH]: { post: nextChanges() },
     "/query": {
       get: influxql("influxqlQuery", "Runs SELECT and SHOW in InfluxQL."),
       post: {

@@ -1,9 +1,9 @@
-/* Reads the statement and the parameters of a request to /sql or /live. */
+/* Reads the statement and the parameters of a request to /sql, /live or a subscription. */
 
 import type { Consistency } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
-import type { JsonObject } from "@ringtide/proto";
+import { BATCH_LIMITS, type JsonObject } from "@ringtide/proto";
 import { WATCH_LIMITS } from "@ringtide/tsfile";
 
 /** Holds the longest statement that the parser accepts, in any script. */
@@ -22,6 +22,12 @@ export const CHOICES = {
 const PARAMETERS = ["q", "format", "time_format", "zone", "consistency", "timeout_ms", "for_spreadsheets"] as const;
 export type Parameter = (typeof PARAMETERS)[number];
 export const LIVE_PARAMETERS = ["q", "every_ms", "time_format", "zone", "consistency", "timeout_ms"] as const;
+export const NEXT_PATH = "/subscriptions/{name}/next";
+const PARAMETERS_BY_PATH = {
+  "/sql": PARAMETERS,
+  "/live": LIVE_PARAMETERS,
+  [NEXT_PATH]: ["ack", "wait_ms", "max_bytes"],
+} as const;
 /** The login has already used these. */
 const CREDENTIALS = ["u", "p"];
 
@@ -81,6 +87,30 @@ export function readLiveRequest(request: HttpRequest): LiveRequest {
   return { ...requestOf(given), everyMs: wholeNumber(given, "every_ms", minEveryMs, maxEveryMs) ?? defaultEveryMs };
 }
 
+export interface NextRequest {
+  readonly name: string;
+  readonly token: string | undefined;
+  readonly waitMs: number;
+  readonly maxBytes: number | undefined;
+}
+
+/** The parameters may also be a form, because the token of a large cluster is too long for a URL. */
+export async function readNextRequest(request: HttpRequest): Promise<NextRequest> {
+  const given = new Map<string, string>();
+  add(given, withoutCredentials(request), NEXT_PATH);
+  const body = (await request.text(MAX_BODY_BYTES)).trim();
+  if (body !== "" && !FORM.test(body))
+    throw invalid("the body must be empty, or a form such as ack=TOKEN&wait_ms=30000");
+  add(given, formOf(body), NEXT_PATH);
+  const [, , name = ""] = request.path.split("/");
+  return {
+    name,
+    token: given.get("ack") || undefined,
+    waitMs: wholeNumber(given, "wait_ms", 0, BATCH_LIMITS.maxWaitMs) ?? 0,
+    maxBytes: wholeNumber(given, "max_bytes", BATCH_LIMITS.minBytes, BATCH_LIMITS.maxBytes),
+  };
+}
+
 function withoutCredentials({ query }: HttpRequest): Iterable<[string, string]> {
   return [...query].filter(([name]) => !CREDENTIALS.includes(name));
 }
@@ -109,9 +139,9 @@ function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
 function add(
   given: Map<string, string>,
   parameters: Iterable<[string, string]>,
-  path: "/sql" | "/live" = "/sql",
+  path: keyof typeof PARAMETERS_BY_PATH = "/sql",
 ): void {
-  const known: readonly string[] = path === "/sql" ? PARAMETERS : LIVE_PARAMETERS;
+  const known: readonly string[] = PARAMETERS_BY_PATH[path];
   for (const [name, value] of parameters) {
     if (!known.includes(name)) throw invalid(`${quoted(name)} is not a parameter of ${path}: use ${known.join(", ")}`);
     if (given.has(name)) throw invalid(`the parameter ${name} is given twice`);

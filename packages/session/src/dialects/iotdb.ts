@@ -8,6 +8,7 @@ export const IOTDB_SYNTAX: Syntax = {
   ...OWN_SYNTAX,
   groupsByValues: false,
   hasAlerts: false,
+  hasSubscriptions: false,
   refusesAmbiguity: false,
   takesAnySetting: true,
   followsCalendar: false,

@@ -26,6 +26,7 @@ export const OMISSION_ADVICE = {
   alert: "grant its owner READ_TIMESERIES on the default policy, or create the alert again with that path",
   "continuous query": "create the query again, with the default policy as its source",
   export: "create another export for the default policy",
+  subscription: "create another subscription for the default policy",
   grant: "grant the privileges on the default policy too, if they should apply there",
 } as const;
 
@@ -36,7 +37,7 @@ export interface AffectedObject {
   readonly name: string;
   readonly owner: string | undefined;
   readonly omission: PolicyOmission;
-  /** The patterns of an alert or a continuous query. */
+  /** The patterns of an alert, a continuous query or a subscription. */
   readonly reads?: readonly string[];
   /** Set by `markStarved`: its result, or the code of the error that prevented one. */
   readonly isStarved?: boolean;
@@ -74,6 +75,7 @@ export class DefaultPolicies {
       ...affectedQueries("alert", this.#parts.alerts.paths(), map),
       ...affectedQueries("continuous query", this.#parts.continuous.paths(), map),
       ...this.#exports(map),
+      ...this.#subscriptions(map),
       ...this.#grants("user", map),
       ...this.#grants("role", map),
     ];
@@ -92,6 +94,18 @@ export class DefaultPolicies {
         if (together.some((one) => one.path === omission.path))
           yield { kind: "export", name: `the ${isArchive ? "archive" : "export"} of ${path}`, owner: user, omission };
       }
+  }
+
+  /** Like an export task, a subscription has one pattern. */
+  *#subscriptions(map: PolicyMap): Generator<AffectedObject> {
+    const { subscriptions } = this.#parts.cluster.metaState;
+    for (const { name, pattern, user } of subscriptions) {
+      const owned = subscriptions.filter((other) => other.user === user).map((other) => other.pattern);
+      const together = omittedDefaults(owned, map);
+      for (const omission of omittedDefaults([pattern], map))
+        if (together.some(({ path }) => path === omission.path))
+          yield { kind: "subscription", name: `subscription ${name}`, owner: user, omission, reads: [pattern] };
+    }
   }
 
   *#grants(grantee: "user" | "role", map: PolicyMap): Generator<AffectedObject> {

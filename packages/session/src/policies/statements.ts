@@ -58,6 +58,7 @@ const POLICY_EFFECTS: Partial<
   countDevices: "reads",
   createAlert: "stores",
   createContinuousQuery: "stores",
+  createSubscription: "stores",
   alterTimeseries: "changes",
   widenTimeseries: "changes",
   alterDevice: "changes",

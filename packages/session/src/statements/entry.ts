@@ -18,6 +18,7 @@ import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { SchemaExport } from "../schema-export/schema-export.ts";
 import type { Session } from "../session.ts";
 import type { StorageGroupStatements } from "../storage-groups.ts";
+import type { Subscriptions } from "../subscriptions.ts";
 import type { TagChanges } from "../tags/tag-changes.ts";
 import type { TemplateChanges } from "../templates/changes.ts";
 import type { UndoStatements } from "../undo/undo-statements.ts";
@@ -31,6 +32,7 @@ export interface Executors {
   readonly tags: TagChanges;
   readonly continuous: ContinuousQueries;
   readonly alerts: Alerts;
+  readonly subscriptions: Subscriptions;
   readonly writes: Writes;
   readonly undo: UndoStatements;
   readonly storageGroups: StorageGroupStatements;

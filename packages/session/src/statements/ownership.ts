@@ -1,6 +1,13 @@
-/* DROP USER and REASSIGN OWNED: alert rules and continuous queries run as their owner, so they must keep one. */
+/* DROP USER and REASSIGN OWNED: alert rules, continuous queries and subscriptions must keep an owner. */
 
-import { type Access, type ContinuousQuery, queriesOfUser, ROOT_USER, requireFeature } from "@ringtide/cluster";
+import {
+  type Access,
+  type ContinuousQuery,
+  queriesOfUser,
+  ROOT_USER,
+  requireFeature,
+  type Subscription,
+} from "@ringtide/cluster";
 import {
   counted,
   hasCode,
@@ -17,6 +24,7 @@ import {
 import { plainNote, warningNote } from "@ringtide/query";
 import type { StatementOf } from "../access/needs.ts";
 import type { QueryUsage } from "../access/stored-queries.ts";
+import { needsToSubscribe } from "../subscriptions.ts";
 import type { Changed, Execution } from "./entry.ts";
 
 const MAX_LISTED = 10;
@@ -45,15 +53,21 @@ export async function dropUser(
   }
 }
 
-/** Names the queries that the caller may see, and counts the others. */
-function refusalToDrop(user: string, { session, cluster, alerts, continuous }: Execution): RingtideError | undefined {
+/** Names the objects that the caller may see, and counts the others. */
+function refusalToDrop(user: string, execution: Execution): RingtideError | undefined {
+  const { session, cluster, alerts, continuous, subscriptions } = execution;
+  const subscribed = cluster.metaState.subscriptions.filter((one) => one.user === user);
   const owned = queriesOfUser(cluster.metaState.scheduledQueries, user).filter(({ isOrphan }) => isOrphan !== true);
-  if (owned.length === 0 || user === ROOT_USER) return undefined;
+  if (owned.length + subscribed.length === 0 || user === ROOT_USER) return undefined;
   const visible = owned.filter((query) => (query.alert ? alerts : continuous).access.maySee(session, query));
   const hidden = owned.length - visible.length;
+  const visibleSubscribed = subscribed.filter((one) => subscriptions.maySee(session.principal, one));
+  const hiddenSubscribed = subscribed.length - visibleSubscribed.length;
+  const titles = [...visible.map(titleOf), ...visibleSubscribed.map(subscriptionTitle)];
   const parts = [
-    ...(visible.length === 0 ? [] : [listed(visible.map(titleOf), MAX_LISTED)]),
+    ...(titles.length === 0 ? [] : [listed(titles, MAX_LISTED)]),
     ...(hidden === 0 ? [] : [`${hidden} of the alerts and continuous queries that you may not see`]),
+    ...(hiddenSubscribed === 0 ? [] : [`${counted(hiddenSubscribed, "subscription")} that you may not see`]),
   ];
   const reassign = `the SQL statement REASSIGN OWNED BY ${quotedName(user)} TO new_owner`;
   const advice = supports(cluster.metaState, "reassignedQueries")
@@ -81,12 +95,18 @@ export async function reassignOwned(
     const kind = query.alert === undefined ? continuous : alerts;
     if (!checkNewOwner(query, kind.usageOf(query), to, execution)) resumed.push(titleOf(query));
   }
+  const subscribed = metaState.subscriptions.filter(({ user }) => user === from && from !== to);
+  for (const subscription of subscribed) {
+    const missing = execution.guard.rights.missing(to, needsToSubscribe(subscription.pattern));
+    if (missing !== undefined) throw lacking(to, missing.privilege, missing.path, subscriptionTitle(subscription));
+  }
   // The command is sent even if there is nothing to move: it may be a retry, which must get its original outcome.
   const checked = moved.map(({ place, order }) => ({ place, created: order.created }));
   const { affected } = await coordinator.writeMeta(id, { kind: "reassignQueries", from, to, salt, checked });
+  const titles = [...moved.map(titleOf), ...subscribed.map(subscriptionTitle)];
   const notes = [
-    ...(moved.length === 0 ? [] : [`user ${to} now owns ${listed(moved.map(titleOf), MAX_LISTED)}`]),
-    ...(affected === 0 ? [`user ${from} has no alerts or continuous queries to reassign`] : []),
+    ...(titles.length === 0 ? [] : [`user ${to} now owns ${listed(titles, MAX_LISTED)}`]),
+    ...(affected === 0 ? [`user ${from} has no alerts, continuous queries or subscriptions to reassign`] : []),
   ].map(plainNote);
   if (resumed.length > 0)
     notes.push(
@@ -109,12 +129,8 @@ function checkNewOwner(
 ): boolean {
   const { access } = cluster.metaState;
   const former = query.order.user;
-  const refusal = (reason: string): RingtideError =>
-    new RingtideError("ACCESS_INVALID", `nothing was reassigned, because user ${user} ${reason}`);
   const lacks = (privilege: string, path: string | undefined): RingtideError =>
-    refusal(
-      `lacks ${privilege}${path === undefined ? "" : ` on ${path}`}, which ${titleOf(query)} needs: grant it, or choose another user`,
-    );
+    lacking(user, privilege, path, titleOf(query));
   const missing = guard.rights.missing(user, [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...needs]);
   if (missing !== undefined) throw lacks(missing.privilege, missing.path);
   if (query.isOrphan === true || guard.rights.missing(former, needs) !== undefined) return false;
@@ -128,11 +144,21 @@ function checkNewOwner(
         (path) => !access.may(former, privilege, path),
       );
       if (gained !== undefined)
-        throw refusal(
+        throw notReassigned(
+          user,
           `has ${privilege} on ${gained} and ${former} has not, so ${text} in ${titleOf(query)} would cover more series: choose a user with the same privileges, grant it to ${former} first, or create the query again`,
         );
     }
   return true;
+}
+
+function notReassigned(user: string, reason: string): RingtideError {
+  return new RingtideError("ACCESS_INVALID", `nothing was reassigned, because user ${user} ${reason}`);
+}
+
+function lacking(user: string, privilege: string, path: string | undefined, title: string): RingtideError {
+  const where = path === undefined ? "" : ` on ${path}`;
+  return notReassigned(user, `lacks ${privilege}${where}, which ${title} needs: grant it, or choose another user`);
 }
 
 /** Returns the paths on which the user has the privilege, and below which the pattern may match series. */
@@ -150,6 +176,10 @@ function mayMatchBelow(pattern: PathPattern, path: readonly string[]): boolean {
 
 function titleOf({ order, alert }: ContinuousQuery): string {
   return `${alert === undefined ? "continuous query" : "alert"} ${order.name}`;
+}
+
+function subscriptionTitle({ name }: Subscription): string {
+  return `subscription ${name}`;
 }
 
 function quotedName(name: string): string {

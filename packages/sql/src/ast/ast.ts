@@ -429,7 +429,7 @@ export type Statement =
     }
   | { readonly kind: "alterContinuousQuery"; readonly name: string; readonly repairs: boolean }
   | { readonly kind: "showContinuousQueries" }
-  /** Gives the continuous queries and alert rules of one user to another. */
+  /** Gives the continuous queries, alert rules and subscriptions of one user to another. */
   | { readonly kind: "reassignOwned"; readonly from: string; readonly to: string }
   | CreateAlertStatement
   /** `instance` is a device or tag set, as SHOW FIRING ALERTS prints it. */
@@ -443,6 +443,14 @@ export type Statement =
   | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
   | { readonly kind: "showAlertHistory"; readonly name: string | undefined; readonly limit: number | undefined }
   | { readonly kind: "showAlerts" | "showFiringAlerts" | "showPendingAlerts" }
+  | {
+      readonly kind: "createSubscription";
+      readonly name: string;
+      readonly path: PathText;
+      readonly isFromStart: boolean;
+    }
+  | { readonly kind: "dropSubscription"; readonly name: string }
+  | { readonly kind: "showSubscriptions" }
   /** Series of one device. They are created atomically, and stored like any other series. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
   | {

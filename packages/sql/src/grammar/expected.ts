@@ -29,6 +29,7 @@ import {
   Prefix,
   Semicolon,
   SingleValue,
+  SUBSCRIPTION_KEYWORDS,
   VOCABULARY,
 } from "./tokens.ts";
 
@@ -141,6 +142,7 @@ export function candidatesAfter(tokens: readonly IToken[], syntax: Syntax = OWN_
   const hasInto = short.some(({ tokenType }) => tokenType === K.INTO);
   return follow(short, syntax)
     .filter(({ type, rules }) => syntax.hasAlerts || !(ALERT_KEYWORDS.has(type.name) || rules.includes("createAlert")))
+    .filter(({ type }) => syntax.hasSubscriptions || !SUBSCRIPTION_KEYWORDS.has(type.name))
     .filter(({ rules }) => hasInto || !rules.includes("withTags"))
     .flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }

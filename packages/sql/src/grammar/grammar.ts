@@ -171,6 +171,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.schemaSnapshot) },
       { ALT: () => this.SUBRULE(this.newContinuousQuery) },
       { ALT: () => this.SUBRULE(this.createAlert) },
+      { ALT: () => this.SUBRULE(this.createSubscription) },
     ]);
   });
 
@@ -205,6 +206,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.oldToken) },
       { ALT: () => this.SUBRULE(this.oldContinuousQuery) },
       { ALT: () => this.SUBRULE(this.dropAlert) },
+      { ALT: () => this.SUBRULE(this.dropSubscription) },
     ]);
   });
 

@@ -1,4 +1,5 @@
 import { assert } from "@ringtide/common";
+import type { Syntax } from "../syntax.ts";
 import { isQuoted, piecesOf } from "./pieces.ts";
 import { Fault } from "./tokens.ts";
 
@@ -52,7 +53,7 @@ const REFUSALS: readonly Refusal[] = [
   ],
   [
     "(?:CREATE|ALTER|DROP|SHOW) (?:TOPICS?|SUBSCRIPTIONS?)",
-    "there are no subscriptions. Poll for new rows with SELECT, or export them to a table with synctool-helper.sh",
+    "there are no topics. Run CREATE SUBSCRIPTION in the shell and fetch its changes over HTTP, or export rows with synctool-helper.sh",
   ],
   [
     "(?:SET|CANCEL|PAUSE|RESUME|SHOW(?: ALL)?) ARCHIVING",
@@ -121,13 +122,17 @@ const PATTERNS = [...REFUSALS.map((refusal) => ["", ...refusal] as const), ...CL
   ([before, words, instead]) => [new RegExp(`^(${before})(${words})(?= |\\(|$)`), instead] as const,
 );
 
+/** A mistake in such a statement gets an ordinary syntax error. */
+const OWN_SUBSCRIPTION = /^(?:CREATE|DROP|SHOW) SUBSCRIPTION\b/;
+
 /** Only this many characters of a statement are examined. */
 const MAX_LENGTH = 4096;
 
 /** Returns the UNSUPPORTED fault for a statement that failed to parse, if it is a known IoTDB statement. */
-export function refusalOf(sql: string, escapesQuotes: boolean): Fault | undefined {
+export function refusalOf(sql: string, { escapesQuotes, hasSubscriptions }: Syntax): Fault | undefined {
   const pieces = piecesOf(sql.slice(0, MAX_LENGTH), escapesQuotes);
   const words = pieces.map((piece) => (isQuoted(piece) ? "'" : piece.text.toUpperCase())).join(" ");
+  if (hasSubscriptions && OWN_SUBSCRIPTION.test(words)) return undefined;
   for (const [pattern, instead] of PATTERNS) {
     const [, before, name] = pattern.exec(words) ?? [];
     if (before === undefined || name === undefined) continue;

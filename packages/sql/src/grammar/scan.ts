@@ -29,6 +29,7 @@ import {
   RootPath,
   SingleQuoted,
   SingleValue,
+  SUBSCRIPTION_KEYWORDS,
   SuffixPath,
   symbolOf,
   TOKEN_KEYWORDS,
@@ -83,6 +84,7 @@ class Scanner {
   readonly #quotesKeywords: boolean | undefined;
   readonly #namesKeepQuotes: boolean;
   readonly #hasAlerts: boolean;
+  readonly #hasSubscriptions: boolean;
   readonly #deletesRows: boolean;
   readonly #resolvesQuotedNames: boolean;
   readonly #paths: Patterns;
@@ -116,6 +118,7 @@ class Scanner {
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
     this.#hasAlerts = syntax.hasAlerts;
+    this.#hasSubscriptions = syntax.hasSubscriptions;
     this.#deletesRows = syntax.deletesRows;
     this.#resolvesQuotedNames = syntax.resolvesQuotedNames;
     this.#paths = paths;
@@ -250,11 +253,22 @@ class Scanner {
     return word.toUpperCase() === "REPAIR" ? K.REPAIR : undefined;
   }
 
-  #tokenKeyword(word: string): TokenType | undefined {
+  /** Returns a keyword of CREATE, DROP or SHOW of the kind of object that `subject` names. */
+  #objectKeyword(word: string, subject: TokenType, keywords: ReadonlyMap<string, TokenType>): TokenType | undefined {
     const [first, second] = this.#tokens;
     const verb = first?.tokenType;
     if (verb !== K.CREATE && verb !== K.DROP && verb !== K.SHOW) return undefined;
-    return second === undefined || second.tokenType === K.TOKEN ? TOKEN_KEYWORDS.get(word.toUpperCase()) : undefined;
+    return second === undefined || second.tokenType === subject ? keywords.get(word.toUpperCase()) : undefined;
+  }
+
+  #keywordOfStatement(word: string): TokenType | undefined {
+    return (
+      this.#reassignKeyword(word) ??
+      this.#repairKeyword(word) ??
+      this.#objectKeyword(word, K.TOKEN, TOKEN_KEYWORDS) ??
+      (this.#hasSubscriptions ? this.#objectKeyword(word, K.SUBSCRIPTION, SUBSCRIPTION_KEYWORDS) : undefined) ??
+      this.#alertKeyword(word)
+    );
   }
 
   #alertKeyword(word: string): TokenType | undefined {
@@ -269,13 +283,7 @@ class Scanner {
   /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
-    const type = written.startsWith("`")
-      ? backQuotedType(path)
-      : (this.#reassignKeyword(path) ??
-        this.#repairKeyword(path) ??
-        this.#tokenKeyword(path) ??
-        this.#alertKeyword(path) ??
-        wordType(path));
+    const type = written.startsWith("`") ? backQuotedType(path) : (this.#keywordOfStatement(path) ?? wordType(path));
     const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
     const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.

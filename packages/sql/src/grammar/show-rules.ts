@@ -22,6 +22,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showAlerts) },
       { ALT: () => this.SUBRULE(this.showAlertHistory) },
       { ALT: () => this.SUBRULE(this.showTokens) },
+      { ALT: () => this.SUBRULE(this.showSubscriptions) },
       {
         ALT: (): Statement => {
           this.CONSUME(K.USAGE);

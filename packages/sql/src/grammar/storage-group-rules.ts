@@ -1,8 +1,8 @@
 import { parseTtl, TTL_FORMS } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
 import type { Place, Statement } from "../ast/ast.ts";
-import { AlertRules } from "./alert-rules.ts";
 import { exactPathOf, placeOf } from "./operand.ts";
+import { SubscriptionRules } from "./subscription-rules.ts";
 import { Comma, DurationText, Equal, Fault, K, Minus, quote, RootPath, Word } from "./tokens.ts";
 
 type Change = { readonly ttlMs?: number; readonly settings?: Readonly<Record<string, number>> };
@@ -23,7 +23,7 @@ const MAX_INT32 = 2 ** 31 - 1;
 const UNIT_WORD = /^(?:ms|mo|[ywdhms]|(?:millisecond|second|sec|minute|min|hour|day|week|month|year)s?)$/i;
 
 /** Grammar rules for creating and altering storage groups, and for TTLs. */
-export class StorageGroupRules extends AlertRules {
+export class StorageGroupRules extends SubscriptionRules {
   protected readonly storageGroup: ParserMethod<[], void> = this.RULE("storageGroup", () => {
     this.CONSUME(K.STORAGE);
     this.CONSUME(K.GROUP);

@@ -315,11 +315,19 @@ const REPAIR_WORDS = ["REFRESH", "REPAIR"] as const;
 /** Keywords only in the statements about tokens. Elsewhere they are identifiers. */
 const TOKEN_WORDS = ["TOKEN", "TOKENS", "EXPIRES", "NEVER"] as const;
 
+/** Keywords only in the statements about subscriptions. Elsewhere they are identifiers. */
+const SUBSCRIPTION_WORDS = ["SUBSCRIPTION", "SUBSCRIPTIONS", "START"] as const;
+
+const CONTEXTUAL_WORDS = [
+  ...REASSIGN_WORDS,
+  ...REPAIR_WORDS,
+  ...TOKEN_WORDS,
+  ...SUBSCRIPTION_WORDS,
+  ...ALERT_WORDS,
+] as const;
+
 type KeywordName =
-  | (typeof TOKEN_WORDS)[number]
-  | (typeof REASSIGN_WORDS)[number]
-  | (typeof REPAIR_WORDS)[number]
-  | (typeof ALERT_WORDS)[number]
+  | (typeof CONTEXTUAL_WORDS)[number]
   | (typeof RESERVED)[number]
   | (typeof NOT_RESERVED)[number]
   | (typeof ACCESS)[number]
@@ -357,15 +365,7 @@ function keywordTokens(): Record<KeywordName, TokenType> {
     const role = IN_EXPRESSIONS[name];
     tokens[name] = createToken({ name, categories: role === undefined ? Word : [Word, role] });
   }
-  for (const name of [
-    ...NOT_RESERVED,
-    ...ACCESS,
-    ...MAINTENANCE,
-    ...REASSIGN_WORDS,
-    ...REPAIR_WORDS,
-    ...TOKEN_WORDS,
-    ...ALERT_WORDS,
-  ])
+  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE, ...CONTEXTUAL_WORDS])
     tokens[name] = createToken({ name, categories: Name });
   return tokens as Record<KeywordName, TokenType>;
 }
@@ -379,12 +379,11 @@ export const ALERT_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(ALERT_WORD
 
 export const TOKEN_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(TOKEN_WORDS.map((word) => [word, K[word]]));
 
-const OF_SOME_STATEMENTS: ReadonlySet<string> = new Set([
-  ...ALERT_WORDS,
-  ...REASSIGN_WORDS,
-  ...REPAIR_WORDS,
-  ...TOKEN_WORDS,
-]);
+export const SUBSCRIPTION_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(
+  SUBSCRIPTION_WORDS.map((word) => [word, K[word]]),
+);
+
+const OF_SOME_STATEMENTS: ReadonlySet<string> = new Set(CONTEXTUAL_WORDS);
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(
   Object.entries(K).filter(([word]) => !OF_SOME_STATEMENTS.has(word)),
 );
@@ -413,10 +412,7 @@ export const KEYWORDS: readonly string[] = [
   ...NOT_RESERVED,
   ...ACCESS,
   ...MAINTENANCE,
-  ...REASSIGN_WORDS,
-  ...REPAIR_WORDS,
-  ...TOKEN_WORDS,
-  ...ALERT_WORDS,
+  ...CONTEXTUAL_WORDS,
 ].filter((name) => !REFUSED.has(name));
 
 const single = (name: string) => createToken({ name, categories: SingleValue });

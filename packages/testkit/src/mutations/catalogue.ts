@@ -33,6 +33,7 @@ import { SELECTION_MUTATIONS } from "./catalogue/selections.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { SPEED_MUTATIONS } from "./catalogue/speed.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
+import { SUBSCRIPTION_MUTATIONS } from "./catalogue/subscriptions.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import { UNDO_ACCESS_MUTATIONS } from "./catalogue/undo-access.ts";
 import type { Mutation } from "./mutation.ts";
@@ -81,6 +82,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...UNDO_ACCESS_MUTATIONS,
   ...ACCESS_MUTATIONS,
   ...LIVE_MUTATIONS,
+  ...SUBSCRIPTION_MUTATIONS,
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
   ...CHANGE_MUTATIONS,

@@ -309,6 +309,21 @@ export const SCENARIOS = [
       "export compared": 15,
     },
   },
+  {
+    name: "subscriptions",
+    description: "simulate the consumers of subscriptions",
+    load: async () => (await import("./subscriptions/scenario.ts")).runSubscriptions,
+    floors: {
+      "point compared": 10_000,
+      "change applied: delete": 2000,
+      "deletion undone": 100,
+      "resumed with a token": 200,
+      "resumed without a token": 200,
+      "group that has split": 30,
+      kill: 20,
+      partition: 20,
+    },
+  },
 ] as const satisfies readonly Scenario[];
 
 export type ScenarioName = (typeof SCENARIOS)[number]["name"];

@@ -4,6 +4,7 @@ export {
   csvField,
   csvLines,
   headerOf,
+  jsonOf,
   type ResultShape,
   type ShownRow,
   shownCell,

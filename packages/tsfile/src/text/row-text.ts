@@ -99,6 +99,13 @@ export function textOf(value: Value): string {
   return Object.is(value, -0) ? "-0" : String(value);
 }
 
+/** INT64 is a string, because many parsers round it. So are NaN and the infinities, which JSON lacks. */
+export function jsonOf(value: Value | null): string {
+  if (typeof value === "string" || value === null) return JSON.stringify(value);
+  const isBare = typeof value === "boolean" || Number.isFinite(value);
+  return isBare ? textOf(value) : `"${textOf(value)}"`;
+}
+
 /** The characters that start a formula in a spreadsheet, including their full-width forms. */
 const SIGNS = String.raw`[=+\-@\uff1d\uff0b\uff0d\uff20]`;
 const FORMULA = new RegExp(String.raw`^(?:[\t\r]|["\s]*${SIGNS})`);

@@ -70,7 +70,9 @@ describe("the monitoring port", () => {
     expect(await ask("GET", "/ready?verbose")).toEqual([200, plain, "ready\n"]);
     expect(await ask("HEAD", "/metrics")).toEqual([200, "text/plain; version=0.0.4; charset=utf-8", ""]);
     expect(await ask("POST", "/ready")).toEqual([405, plain, "method not allowed: use GET or HEAD\n"]);
-    const pages: unknown = expect.stringMatching(/^no such page; available pages: \/metrics, \/health, [\w ,./-]+\n$/);
+    const pages: unknown = expect.stringMatching(
+      /^no such page; available pages: \/metrics, \/health, [\w ,./{}-]+\n$/,
+    );
     expect(await ask("GET", "/<script>")).toEqual([404, plain, pages]);
     expect(await ask("GET", "/constructor")).toEqual([404, plain, pages]);
   });

@@ -7,6 +7,7 @@ import { originOf } from "../../client-origin.ts";
 import { LiveRoute } from "../../live/live-route.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
+import { subscriptionRoute } from "../../sql-route/subscription-route.ts";
 
 type Routes = readonly Route<Caller>[];
 
@@ -25,6 +26,7 @@ export function httpPortRoutes(host: EndpointHost, pages: Pages): Routes {
     ...Object.entries(pages).map(([path, page]) => pageRoute(path, page)),
     ...dataRoutes(host).map((route) => (route.path === "/ping" && route.isPublic ? withInfluxVersion(route) : route)),
     new LiveRoute(host),
+    subscriptionRoute(host),
   ];
 }
 
