@@ -3,7 +3,7 @@
 import { type Clock, PathPattern } from "@ringtide/common";
 import type { ChangedDeletion, Gap, LogPosition, ReplicaChanges } from "@ringtide/engine";
 
-export type Sent<Range> = Omit<Range, "from" | "to"> & { readonly from: string; readonly to: string };
+type Sent<Range> = Omit<Range, "from" | "to"> & { readonly from: string; readonly to: string };
 
 /** Deletions come first, then spans, and the gaps with the last page. */
 type Cursor =
