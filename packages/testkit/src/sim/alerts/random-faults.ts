@@ -60,7 +60,8 @@ export async function randomFaults(
   const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS, backlogMs);
   const createdMs = site.wallMs;
   await createPlant(site, model, [...RULES, operator.original, FIELD_RULE, SPARSE_RULE]);
-  const pauseMs = fromMs + random.below(FAULTS_MS);
+  // In some seeds, the backlog has readings from within the pause, and arrives just after its end.
+  const pauseMs = random.chance(0.4) ? Math.max(fromMs, backlogMs - FIELD_PAUSE_MS) : fromMs + random.below(FAULTS_MS);
   const untilMs = pauseMs + FIELD_PAUSE_MS;
   const work = Promise.all([
     pauseFieldRule(site, pauseMs, untilMs),
