@@ -1,4 +1,4 @@
-/** `npm run generate -- figures` writes the figures of bench/published.json into the benchmarks page and the READMEs. */
+/** `npm run generate -- figures` writes the figures of bench/published.json into the pages of figures and the READMEs. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CHINESE, ENGLISH, headlines } from "./figures/headlines.ts";
@@ -8,6 +8,7 @@ import { ROOT } from "./named-programs.ts";
 
 const README_BEGIN = "<!-- begin of the figures: npm run generate -- figures -->";
 const README_END = "<!-- end of the figures -->";
+const FURTHER_TABLES = ["protocols", "history", "threads", "sync"];
 
 /** Replaces the text between two markers. Each marker must occur exactly once in the page. */
 function placeBetween(page: string, begin: string, end: string, text: string): string {
@@ -18,13 +19,19 @@ function placeBetween(page: string, begin: string, end: string, text: string): s
   return `${before}${begin}\n\n${text}\n\n${end}${afterEnd[0]}`;
 }
 
-/** For each page, a function that returns its text with the figures of `run`. */
-export const FILLERS: Readonly<Record<string, (page: string, run: Published) => string>> = {
-  "docs/benchmarks.md": (page, run) =>
-    Object.entries(TABLES).reduce(
+function withTables(page: string, run: Published, isWanted: (name: string) => boolean): string {
+  return Object.entries(TABLES)
+    .filter(([name]) => isWanted(name))
+    .reduce(
       (text, [name, textOf]) => placeBetween(text, `<!-- generated: ${name} -->`, `<!-- end: ${name} -->`, textOf(run)),
       page,
-    ),
+    );
+}
+
+/** For each page, a function that returns its text with the figures of `run`. */
+export const FILLERS: Readonly<Record<string, (page: string, run: Published) => string>> = {
+  "docs/benchmarks.md": (page, run) => withTables(page, run, (name) => !FURTHER_TABLES.includes(name)),
+  "docs/internals/figures.md": (page, run) => withTables(page, run, (name) => FURTHER_TABLES.includes(name)),
   "README.md": (page, run) => placeBetween(page, README_BEGIN, README_END, headlines(run, ENGLISH)),
   "README.zh-CN.md": (page, run) => placeBetween(page, README_BEGIN, README_END, headlines(run, CHINESE)),
 };

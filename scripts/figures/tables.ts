@@ -1,4 +1,4 @@
-/** The generated parts of docs/benchmarks.md, by the name in their markers. */
+/** The generated parts of docs/benchmarks.md and docs/internals/figures.md, by the name in their markers. */
 import {
   type Compared,
   FLEET_HOSTS,

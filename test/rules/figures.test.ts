@@ -20,14 +20,23 @@ it.each(PAGES)("$name has the figures of the published run, as npm run generate 
   expect(text).toBe(fill(RUN));
 });
 
-it.each(PAGES)("$name follows a new measurement", ({ fill }) => {
+const FURTHER = PAGES.filter(({ name }) => name === "docs/internals/figures.md");
+const COMPARISONS = PAGES.filter((page) => !FURTHER.includes(page));
+
+it.each(FURTHER)("$name follows a new measurement, and is not written without it", ({ fill }) => {
+  const withSync = (sync: Published["parts"][string]) => fill({ ...RUN, parts: { ...RUN.parts, sync } });
+  expect(withSync({ ...RUN.parts["sync"], pointsPerSecond: 77e6 })).toContain("| backlog, M points/s | 77 |");
+  expect(() => withSync({})).toThrow(/has no figure '.+' in 'sync'/);
+});
+
+it.each(COMPARISONS)("$name follows a new measurement", ({ fill }) => {
   const failover = { ...RUN.parts["failover"], "kill / longestPauseMs / max": 77_200 };
   const text = fill({ ...RUN, version: "9.9.9", parts: { ...RUN.parts, failover } });
   expect(text).toContain("9.9.9");
   expect(text).toMatch(/^\| (`kill -9` .*|Ringtide \|) 77 \|/m);
 });
 
-it.each(PAGES)("$name is not written with a missing figure or marker", ({ fill }) => {
+it.each(COMPARISONS)("$name is not written with a missing figure or marker", ({ fill }) => {
   expect(() => fill({ ...RUN, parts: { ...RUN.parts, lines: {} } })).toThrow(/has no figure '.+' in 'lines'/);
   expect(() => fill(RUN, "# Empty\n")).toThrow("the page needs '<!--");
 });
