@@ -45,7 +45,7 @@ export const GENERATE: Script<Generator> = {
     },
     monitoring: {
       ...byTests(["test/e2e/operations/monitoring/monitoring.test.ts"]),
-      description: "the lists of metrics and alerts in docs/monitoring.md; starts nodes",
+      description: "the list of metrics in docs/monitoring.md; starts nodes",
     },
     privileges: {
       ...byTests([

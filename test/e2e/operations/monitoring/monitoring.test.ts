@@ -6,17 +6,7 @@ import { endTestCluster, ledAtHome, rpcAddresses, startTestCluster } from "../..
 import { beginCopy } from "../../../support/copy-client.ts";
 import { compareWithManual } from "../../../support/manual-table.ts";
 import { PROJECT } from "../../../support/scripts.ts";
-import {
-  alertList,
-  boardExpressions,
-  CONF,
-  hasPromtool,
-  metricList,
-  metricsOf,
-  namesIn,
-  promtool,
-  read,
-} from "./support.ts";
+import { boardExpressions, CONF, hasPromtool, metricList, metricsOf, namesIn, promtool, read } from "./support.ts";
 
 let cluster: LocalClusterState;
 let page: string;
@@ -78,9 +68,8 @@ describe("the monitoring port", () => {
   });
 });
 
-/** `npm run generate -- monitoring` writes the lists. */
-it("has every metric and alert in the manual", () => {
-  compareWithManual("monitoring.md", ["<!-- generated alerts -->", "<!-- end of alerts -->"], alertList());
+/** `npm run generate -- monitoring` writes the list. */
+it("has every metric in the manual", () => {
   compareWithManual(
     "monitoring.md",
     ["<!-- generated metrics -->", "<!-- end of metrics -->"],

@@ -89,19 +89,3 @@ export function metricList(metrics: readonly Metric[]): string {
   });
   return sections.join("\n\n");
 }
-
-/** The alerts in the manual, by severity. */
-export function alertList(): string {
-  const alerts = read(`${CONF}/ringtide-alerts.yml`).matchAll(
-    /- alert: (\w+)\n[\s\S]*?severity: (\w+)[\s\S]*?summary: "(.*)"/g,
-  );
-  const bySeverity = Map.groupBy(alerts, ([, , severity = ""]) => severity);
-  const sections = Array.from(bySeverity, ([severity, matches]) => {
-    const items = matches.map(([, name = "", , summary = ""]) => {
-      const text = summary.replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, "_$1_");
-      return `- \`${name}\`: ${text}`;
-    });
-    return `Severity \`${severity}\`:\n\n${items.join("\n")}`;
-  });
-  return sections.join("\n\n");
-}
