@@ -79,7 +79,7 @@ export function flippingWorkload(wallMs: () => number, { seed }: WorkloadContext
   const startMs = Math.ceil(wallMs() / WINDOW_MS) * WINDOW_MS + WINDOW_MS;
   const set = (window: number, value: number): string =>
     `INSERT INTO root.switch.d(time, s) VALUES (${startMs + window * WINDOW_MS}, ${value}.5)`;
-  const faults = [revertDuringPause, killDuringRepair, deleteAfterKill];
+  const faults = [revertDuringPause, killDuringRepair, killAfterDeletion];
   return {
     invariant: "a takeover loses no repair",
     async prepare(session) {
@@ -137,17 +137,14 @@ async function killDuringRepair(client: Client, set: SetPoint): Promise<void> {
 }
 
 /** Rows are deleted whose results are written, but not yet in the saved progress. */
-async function deleteAfterKill(client: Client): Promise<void> {
+async function killAfterDeletion(client: Client): Promise<void> {
   const { cluster, session, clock } = client;
   const node = runnerOf(cluster, "flip");
-  if (node?.machine.process === undefined) return;
-  const deletion = succeeds(
-    session,
-    clock,
-    `DELETE FROM root.switch.d.s WHERE time >= now() - ${HANG_MS}ms AND time < now()`,
-  );
-  restart(client, node);
-  await deletion;
+  const savedMs = () => Number(node?.node?.cluster.metaState.continuousQueries[0]?.progress.next);
+  const nowMs = () => node?.node?.cluster.time.nowMs ?? 0;
+  for (let tries = 0; tries < 80 && !(savedMs() < nowMs() - WINDOW_MS - 200); tries++) await sleep(clock, 250);
+  await succeeds(session, clock, `DELETE FROM root.switch.d.s WHERE time >= now() - ${HANG_MS}ms AND time < now()`);
+  if (node?.machine.process !== undefined) restart(client, node);
 }
 
 function restart({ options }: Client, node: SimNode): void {
