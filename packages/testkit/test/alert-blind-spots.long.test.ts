@@ -270,6 +270,15 @@ describe("late points", () => {
     });
   });
 
+  it("just after a pause fire only if their whole window does", async () => {
+    const at = await watching("WHEN max_value(level) < 5", { timing: "OVER 20s EVERY 2s" });
+    await at.sql("PAUSE ALERT low FOR 30s");
+    await at.wait(90);
+    await at.send("tank", [66, 50], [57, 1], [52, 50], [0, 50]);
+    await at.wait(10);
+    expect(at.received()).toEqual([]);
+  });
+
   it("from before a pause are sent although the first commit fails", async () => {
     const at = await watching();
     await at.wait(30);

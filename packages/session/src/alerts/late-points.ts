@@ -22,7 +22,7 @@ export interface Checkpoint {
   readonly run: bigint;
 }
 
-export interface FoundPoints extends LatePoints {
+interface FoundPoints extends LatePoints {
   /** False if they may have been on time, because the changes are coarse or cover several runs. */
   readonly isCertain: boolean;
 }

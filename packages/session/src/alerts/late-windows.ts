@@ -221,9 +221,13 @@ export class LateWindows {
       if (overTicks === 0n) continue;
       const rule = this.#rule.with({ paths: devices.map(pathOf), overTicks });
       const options = { ...run, at, maxFired: devices.length, ignoresSilence: true };
-      const { fired, resolved } = await evaluate(this.#parts, rule, options);
+      const unpaused = await evaluate(this.#parts, rule, options);
+      // A minimum or a mean of the unpaused part may pass a limit that the whole window does not.
+      const needsWhole = overTicks < this.#rule.statement.overTicks && unpaused.fired.length > 0;
+      const paths = unpaused.fired.map(({ key }) => pathOf(key));
+      const { fired } = needsWhole ? await evaluate(this.#parts, this.#rule.with({ paths }), options) : unpaused;
       for (const instance of fired) changes.fired.set(instance.key, inLateWindow(instance, at, precision));
-      changes.resolved.push(...resolved.map((instance) => inLateWindow(instance, at, precision)));
+      changes.resolved.push(...unpaused.resolved.map((instance) => inLateWindow(instance, at, precision)));
       for (const { key } of fired) this.#markFired(run, key, at);
     }
     for (const device of due) {
