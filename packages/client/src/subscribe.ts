@@ -79,6 +79,7 @@ export async function* changeBatches(consumer: Consumer): AsyncGenerator<ChangeB
   const signal = AbortSignal.any([sessionClosed, ...(consumer.signal === undefined ? [] : [consumer.signal])]);
   const policy = { ...consumer.policy, signal, retryTimeoutMs: consumer.policy.retryTimeoutMs + WAIT_MS };
   let { token = "" } = consumer;
+  let isCaughtUp = false;
   try {
     for (;;) {
       const request = encodeMessage(NextChangesRequest, {
@@ -96,9 +97,12 @@ export async function* changeBatches(consumer: Consumer): AsyncGenerator<ChangeB
         hasEffect: false,
         mayOverlap: true,
       });
+      // That call has only acknowledged the last batch. Under steady writes, no batch would ever be empty.
+      if (isCaughtUp) return;
       token = sent.token;
+      isCaughtUp = endsWhenCaughtUp && !sent.hasMore;
       if (sent.changes.length > 0) yield { changes: sent.changes.map(changeOf), token };
-      else if (endsWhenCaughtUp && !sent.hasMore) return;
+      else if (isCaughtUp) return;
     }
   } catch (error) {
     if (sessionClosed.aborted) return;

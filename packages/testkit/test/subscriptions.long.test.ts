@@ -63,6 +63,25 @@ describe("delivery", () => {
     expect(await at.drain()).toEqual([]);
   });
 
+  it("catches up with what was written after its token, and then ends although writes continue", async () => {
+    const at = await subscribing();
+    await at.writeRows("root.p.d", 0, 100);
+    const { token } = await at.oneBatch({ maxBytes: 256 });
+    await at.sql(insert(1, 1, "root.p.later"));
+    const consume = async (): Promise<string[]> => {
+      const lines: string[] = [];
+      for await (const { changes } of at.session.subscribe("s", { token, endsWhenCaughtUp: true })) {
+        lines.push(...linesOf(changes));
+        await at.session.execute(insert(lines.length, 0, "root.p.steady"));
+        if (lines.length > 200) break;
+      }
+      return lines;
+    };
+    const lines = await at.during(consume());
+    expect(lines).toContain("root.p.later 1 1");
+    expect(lines.length).toBeLessThan(110);
+  });
+
   it("sends deletions before the rows that replace them", async () => {
     const at = await subscribing();
     await at.sql(insert(1), insert(2), "DELETE FROM root.p.d.v WHERE time = 2", insert(2, 7));

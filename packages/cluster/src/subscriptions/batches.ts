@@ -6,6 +6,7 @@ import {
   type Clock,
   Deadline,
   deferred,
+  type GroupNumber,
   hasCode,
   type Precision,
   type RingtideError,
@@ -13,13 +14,14 @@ import {
   unlessAborted,
 } from "@ringtide/common";
 import type { StoredGroup } from "../base/members.ts";
-import { type Cursor, cursorIn, type Progress, withCursor } from "../base/subscription-progress.ts";
+import { type Cursor, cursorIn, hasOpenRange, type Progress, withCursor } from "../base/subscription-progress.ts";
 import type { LeaderRead, LeaderReads } from "../coordinator/leader-reads.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { MetaState } from "../meta/state.ts";
 import { type Page, PageReader, type PageRequest } from "./page.ts";
 
 const PAGE_TIMEOUT_MS = 10_000;
+const GROUP_WAIT_MS = 5000;
 /** Once a group has sent changes, the others get this much time, so that an unavailable group does not stop them all. */
 const STRAGGLER_MS = 2000;
 
@@ -65,6 +67,7 @@ export class Batches {
   readonly #parts: BatchesParts;
   readonly #readPage: LeaderRead<PageRequest, Page>;
   readonly #awaitEntry: LeaderRead<WaitRequest, boolean>;
+  readonly #waits = new Map<GroupNumber, { readonly index: number; readonly ended: Promise<void> }>();
 
   constructor(parts: BatchesParts) {
     const { leaderReads, clock, precision } = parts;
@@ -90,7 +93,8 @@ export class Batches {
       taken.push(page);
       progress = withCursor(progress, group.slots, page.cursor);
     }
-    const isUnfinished = taken.some(({ cursor }) => cursor.range !== undefined);
+    // A range that an earlier call has opened ends before the changes since then.
+    const isUnfinished = hasOpenRange(request.progress) || hasOpenRange(progress);
     return {
       changes: taken.flatMap(({ changes }) => changes),
       hasGaps: taken.some(({ hasGaps }) => hasGaps),
@@ -138,25 +142,34 @@ export class Batches {
     return { pages: pages.sort((a, b) => a.group.group - b.group.group), failure };
   }
 
-  /** Resolves when a group has applied an entry after the progress, or after `waitMs`. */
+  /** Resolves when a group may have applied an entry after the progress, or after `waitMs`. */
   async awaitEntry(progress: Progress, waitMs: number, signal: AbortSignal): Promise<void> {
     const { metaState, clock } = this.#parts;
-    const waiting = new AbortController();
-    const unlink = abortWith(waiting, signal);
-    const how = { deadline: new Deadline(clock, waitMs + PAGE_TIMEOUT_MS), signal: waiting.signal };
     const { promise, resolve } = deferred<void>();
     const timer = clock.setTimer(waitMs, resolve);
-    const wake = (): void => resolve();
-    // A failure ends the wait too. The next read follows a split or a new leader, or reports the error.
     for (const group of metaState.table.store())
-      this.#awaitEntry(group, { index: cursorIn(progress, group.slots).from.index + 1, waitMs }, how).then(wake, wake);
+      void this.#entryOf(group, cursorIn(progress, group.slots).from.index + 1).then(resolve);
     try {
       await unlessAborted(promise, signal);
     } finally {
       timer.cancel();
-      unlink();
-      waiting.abort();
     }
+  }
+
+  /** A call to another node cannot be canceled, so all consumers on this node share one for each group. */
+  #entryOf(group: StoredGroup, index: number): Promise<void> {
+    const running = this.#waits.get(group.group);
+    // A wait for a later entry shows that this one has been applied.
+    if (running !== undefined) return running.index <= index ? running.ended : Promise.resolve();
+    const how = {
+      deadline: new Deadline(this.#parts.clock, GROUP_WAIT_MS + PAGE_TIMEOUT_MS),
+      signal: new AbortController().signal,
+    };
+    const end = (): void => void this.#waits.delete(group.group);
+    // A failure ends the wait too. The next read follows a split or a new leader, or reports the error.
+    const ended = this.#awaitEntry(group, { index, waitMs: GROUP_WAIT_MS }, how).then(end, end);
+    this.#waits.set(group.group, { index, ended });
+    return ended;
   }
 }
 
