@@ -247,14 +247,11 @@ function* checkWrite(
       );
     case "expireData":
     case "expireDevices":
-      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that deletes expired data");
     case "widenSeries":
-      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that widens series");
     case "replaceFile":
-      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");
     case "nameHistory":
     case "setHorizons":
-      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the commands that begin a history");
+      throw new RingtideError("FRAME_MALFORMED", `only the leader can issue the command ${command.kind}`);
     case "dropStorageGroup":
       splitPath(command.storageGroup);
       found.deletes.push(new PathPattern(command.storageGroup));

@@ -88,6 +88,9 @@ export class Model {
         throw new Error("the model has no series ids: use widen");
       case "replaceFile":
         throw new Error("nothing is lost here");
+      case "nameHistory":
+      case "setHorizons":
+        throw new Error("changes are compared with a model of their own, in changes.model.test.ts");
       case "expireDevices":
         throw new Error("expired devices are compared with a model of their own, in device-expiry.test.ts");
       case "expireData":
