@@ -79,7 +79,7 @@ export function flippingWorkload(wallMs: () => number, { seed }: WorkloadContext
   const startMs = Math.ceil(wallMs() / WINDOW_MS) * WINDOW_MS + WINDOW_MS;
   const set = (window: number, value: number): string =>
     `INSERT INTO root.switch.d(time, s) VALUES (${startMs + window * WINDOW_MS}, ${value}.5)`;
-  const faults = [revertDuringPause, killDuringRepair, killAfterDeletion];
+  const faults = [killDuringRepair, revertDuringPause, killAfterDeletion, changeDuringRepair];
   return {
     invariant: "a takeover loses no repair",
     async prepare(session) {
@@ -134,6 +134,19 @@ async function killDuringRepair(client: Client, set: SetPoint): Promise<void> {
   await succeeds(session, clock, set(0, 1));
   await sleep(clock, HANG_MS + WINDOW_MS);
   if (node.machine.process === process) restart(client, node);
+}
+
+/** The write of a repair takes longer than the time between two polls, and another row arrives meanwhile. */
+async function changeDuringRepair({ cluster, session, clock }: Client, set: SetPoint): Promise<void> {
+  await succeeds(session, clock, END_OF_ROWS);
+  await sleep(clock, 2 * WINDOW_MS);
+  const node = runnerOf(cluster, "flip");
+  const process = node?.machine.process;
+  if (node === undefined || process === undefined) return;
+  beforeWrite(node, "root.flip", (write) => sleep(process.clock, HANG_MS + WINDOW_MS).then(write));
+  await succeeds(session, clock, set(0, 1));
+  await sleep(clock, WINDOW_MS + 1000);
+  await succeeds(session, clock, set(1, 1));
 }
 
 /** Rows are deleted whose results are written, but not yet in the saved progress. */
