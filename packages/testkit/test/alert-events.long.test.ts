@@ -95,6 +95,56 @@ describe("a state that begins and ends between two runs", () => {
     await at.cluster.run(40_000);
     expect(at.received()).toEqual([]);
   });
+
+  it.each([
+    ["lies within it", { 60: "fault", 50: "ok" }, []],
+    ["outlasts it", { 60: "fault", 20: "ok" }, ["firing a", "resolved a"]],
+    ["precedes another within it", { 90: "fault", 80: "ok", 60: "fault", 50: "ok" }, ["firing a", "resolved a"]],
+  ])("and arrives after a pause is sent like a punctual one if it %s", async (_, statesByAge, sent) => {
+    const at = await watching(`WHEN ${FAULT}`);
+    await at.cluster.run(40_000);
+    await at.sql("PAUSE ALERT a FOR 30s");
+    await at.cluster.run(70_000);
+    const rows = Object.entries(statesByAge).map(([ageS, state]) => `(now() - ${ageS}s, '${state}')`);
+    await at.sql(`INSERT INTO root.p.line:a.press(time, state) VALUES ${rows.join(", ")}`);
+    await at.cluster.run(40_000);
+    expect(at.received()).toEqual(sent);
+  });
+
+  it.each([
+    ["last_value(mode) != 0", 7],
+    ["last_value(locf(mode)) != 0", 7],
+    ["last_value(mode) = NaN", 0],
+  ])("fires although a NaN follows: %s", async (condition, mode) => {
+    const at = await watching(`WHEN ${condition}`);
+    for (const value of [`${mode}.0`, "0.0", "NaN", "0.0"]) {
+      await at.sql(`INSERT INTO root.p.line:a.press(time, mode) VALUES (now(), ${value})`);
+      await at.cluster.run(1000);
+    }
+    await at.cluster.run(40_000);
+    expect(at.received()).toEqual(["firing a", "resolved a"]);
+  });
+});
+
+describe("runs that fail until after a pause", () => {
+  it.each([
+    ["within it", 30, [], "paused"],
+    ["that outlasts it", 70, ["firing a", "resolved a"], "delivered"],
+  ])("catch up on an event %s as if they had not failed", async (_, endS, sent, delivery) => {
+    const at = await alerting({ nodes: 3, flags: { default_replica_num: "1" } });
+    await at.cluster.run(2000);
+    await at.sql(
+      `INSERT INTO root.p.oven(time, t) VALUES (now(), 20), (now() + 20s, 95), (now() + ${endS}s, 20)`,
+      "CREATE ALERT a ON root.p.* WHEN last_value(t) > 90 OVER 5m EVERY 5s NOTIFY ops",
+      "PAUSE ALERT a FOR 50s",
+    );
+    at.cluster.node(2).kill();
+    await at.cluster.run(90_000);
+    at.cluster.node(2).start();
+    await at.cluster.run(60_000);
+    expect(at.received().filter((message) => message.endsWith(" a"))).toEqual(sent);
+    expect((await at.execute("SHOW ALERT HISTORY")).rows).toContainEqual(expect.objectContaining({ delivery }));
+  });
 });
 
 describe("after two hours offline", () => {

@@ -61,7 +61,7 @@ export interface StoredAlert {
   readonly skipped: number;
   /** A dropped rule has no runs, and remains only until its episodes are delivered. */
   readonly droppedAt?: string;
-  /** At most one for the rule, and one per instance. Absent if there is none. */
+  /** One for the rule and one per instance, and ended ones that the runs have not left. Absent if there is none. */
   readonly pauses?: readonly AlertPause[];
   /** They still cover the points that arrive late. Oldest first. Requires cluster version 7. */
   readonly endedPauses?: readonly AlertPause[];
@@ -241,7 +241,7 @@ export function changedAlert(
       const pendingBudget = new InstanceBudget(alert, user, rules, "pending");
       if (change.pending?.added.some((instance) => !pendingBudget.take(instance))) return undefined;
       const pending = changedPending(alert.pending ?? [], change.fired, change.pending);
-      const before = withoutExpiredPauses(withPending(alert, pending), change.at);
+      const before = withPausesOfRun(withoutExpiredPauses(withPending(alert, pending), change.at), change);
       return { ...withChanges(before, change), ...(change.at !== undefined && { changedAt: change.at }) };
     }
     case "delivered":
@@ -295,6 +295,18 @@ function withoutExpiredPauses(alert: StoredAlert, at: string | undefined): Store
   if (alert.pauses === undefined || at === undefined) return alert;
   const remaining = alert.pauses.filter(({ until }) => BigInt(until) > BigInt(at));
   return withPauses(alert, remaining);
+}
+
+/**
+ * A pause can end before the runs reach its end, because they fail or it is resumed. If such a run fires an instance, the
+ * pause applies again until they have left it.
+ */
+function withPausesOfRun(alert: StoredAlert, { at, fired }: v.InferOutput<typeof EVALUATED>): StoredAlert {
+  const { pauses = [], endedPauses = [] } = alert;
+  const during = endedPauses.filter((pause) => at !== undefined && isDuring(pause, at));
+  const again = new Set(fired.flatMap((episode) => pausesOfEpisode({ pauses: during }, episode)));
+  if (again.size === 0) return alert;
+  return { ...alert, pauses: [...pauses, ...again], endedPauses: endedPauses.filter((pause) => !again.has(pause)) };
 }
 
 function newEpisode(alert: StoredAlert, { lateWindow, ...episode }: FiredEpisode): Episode {

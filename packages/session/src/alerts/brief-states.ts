@@ -21,6 +21,7 @@ import {
 import { type EvaluationParts, evaluate, forEachRow, openByInstance, withRuleQuery } from "./evaluate.ts";
 import type { Verdicts } from "./instances.ts";
 import { endOfLateWork, HISTORY_MS, type LateChanges, type LateRun } from "./late-windows.ts";
+import { rowTestWithoutNaN } from "./nan-readings.ts";
 import { inLateWindow } from "./past-episodes.ts";
 
 const MAX_CANDIDATES = 1000;
@@ -64,7 +65,12 @@ export class BriefStates {
     if (typeof test !== "object") return;
     const stopAtMs = endOfLateWork(this.#options, this.#rule);
     const firedNow = new Set([...current.fired.map(({ key }) => key), ...changes.fired.keys()]);
-    const candidates = await this.#findCandidates(run, test, (key) => run.firing.has(key) || firedNow.has(key));
+    const candidates = await this.#findCandidates(
+      run,
+      test,
+      run.at,
+      (key) => !run.firing.has(key) && !firedNow.has(key),
+    );
     const byTime = Map.groupBy(candidates.keys(), (key) => candidates.get(key) as bigint);
     for (const [at, keys] of [...byTime].sort(([a], [b]) => Number(a - b))) {
       this.#remainingFrom = at;
@@ -82,11 +88,36 @@ export class BriefStates {
     this.#remainingFrom = undefined;
   }
 
-  /** Returns for each instance the time of its last row that passes the test, unless an episode or a pause covers it. */
+  /** Returns for each wanted instance a time up to `upTo` and outside the ended pauses at which its state may hold. */
   async #findCandidates(
     run: LateRun,
     test: Expression,
-    isFiring: (key: string) => boolean,
+    upTo: bigint,
+    isWanted: (key: string) => boolean,
+  ): Promise<ReadonlyMap<string, bigint>> {
+    const candidates = new Map<string, bigint>();
+    const keysByPause = new Map<string, Set<string>>();
+    for (const [key, time] of await this.#lastPassingRows(run, test, upTo, isWanted)) {
+      const pauseAt = (at: bigint) => run.past.endedPauses(key).find((one) => isDuring(one, String(at)));
+      const from = pauseAt(time)?.from;
+      if (from !== undefined) keysByPause.set(from, (keysByPause.get(from) ?? new Set<string>()).add(key));
+      // The state may outlast the pause.
+      let at = time;
+      for (let pause = pauseAt(at); pause !== undefined; pause = pauseAt(at)) at = BigInt(pause.until);
+      if (at <= upTo) candidates.set(key, at);
+    }
+    for (const [from, keys] of keysByPause)
+      for (const [key, at] of await this.#findCandidates(run, test, BigInt(from) - 1n, (one) => keys.has(one)))
+        candidates.set(key, at);
+    return candidates;
+  }
+
+  /** Returns for each wanted instance the time of its last row that passes the test, unless an episode covers it. */
+  async #lastPassingRows(
+    run: LateRun,
+    test: Expression,
+    upTo: bigint,
+    isWanted: (key: string) => boolean,
   ): Promise<ReadonlyMap<string, bigint>> {
     const rule = this.#rule;
     const { everyTicks, overTicks } = rule.statement;
@@ -96,19 +127,24 @@ export class BriefStates {
     const after = later(later(this.#created, run.at - maxAge), (this.#backlogFrom ?? run.at - everyTicks) - 1n);
     const names = new Set(seriesIn(test).flatMap(({ text, isReference }) => (isReference ? [] : text)));
     const columns = Array.from(names, (name) => callOf("max_time", [seriesNamed(name)]));
-    const candidates = new Map<string, bigint>();
-    if (columns.length === 0) return candidates;
-    const select = { ...rule.selectAt(run.at, columns), where: callOf("and", [timeRange(after, run.at), test]) };
-    await withRuleQuery(this.#parts, rule, run, async (query) =>
-      forEachRow(await openByInstance(query, select), (key, times, row) => {
-        let time = after;
-        for (const column of times) time = later(time, (valueAt(column, row) as bigint | null) ?? after);
-        if (time === after || candidates.size === MAX_CANDIDATES || isFiring(key)) return;
-        const isPaused = run.past.endedPauses(key).some((pause) => isDuring(pause, String(time)));
-        if (time > run.past.resolvedAt(key) && !isPaused) candidates.set(key, time);
-      }),
-    );
-    return candidates;
+    if (columns.length === 0 || upTo <= after) return new Map();
+    return await withRuleQuery(this.#parts, rule, run, async (query) => {
+      const search = async (where: Expression): Promise<ReadonlyMap<string, bigint>> => {
+        const found = new Map<string, bigint>();
+        const select = { ...rule.selectAt(run.at, columns), where: callOf("and", [timeRange(after, upTo), where]) };
+        await forEachRow(await openByInstance(query, select), (key, times, row) => {
+          let time = after;
+          for (const column of times) time = later(time, (valueAt(column, row) as bigint | null) ?? after);
+          if (time === after || found.size === MAX_CANDIDATES || !isWanted(key)) return;
+          if (time > run.past.resolvedAt(key)) found.set(key, time);
+        });
+        return found;
+      };
+      const plain = await search(test);
+      const numeric = plain.size === 0 ? undefined : await rowTestWithoutNaN(query, rule, test, { after, upTo });
+      // The second search skips the series that are no numbers.
+      return numeric === undefined ? plain : new Map([...plain, ...(await search(numeric))]);
+    });
   }
 
   /** Returns the test for the alternatives of a condition that are about states. */

@@ -48,12 +48,43 @@ export async function columnsWithoutNaN(
   const suspects = aggregates.filter(
     ({ expression }) => sawNaN || !callsIn(expression).every((call) => SHOWS_NAN.has(call.function)),
   );
-  const names = new Set(suspects.flatMap(({ expression }) => seriesIn(expression)).map(({ text }) => text));
+  const expressions = suspects.map(({ expression }) => expression);
+  const scope = await scopeOfNaN(query, rule, expressions, { after: at - rule.statement.overTicks, upTo: at }, sawNaN);
+  if (scope === undefined) return undefined;
+  const changed = new Set([...comparisons, ...aggregates].map(({ column }) => column));
+  return rule.columns.map((expression, column) => (changed.has(column) ? withoutNaN(expression, scope) : expression));
+}
+
+/** Returns a test of rows that no NaN passes, or undefined if `test` itself is right for the range. */
+export async function rowTestWithoutNaN(
+  query: WorkingQuery,
+  rule: Rule,
+  test: Expression,
+  range: Range,
+): Promise<Expression | undefined> {
+  if (rule.comparisons.some(({ namesNaN }) => namesNaN)) return undefined;
+  const scope = await scopeOfNaN(query, rule, [test], range, false);
+  return scope && withoutNaN(test, scope);
+}
+
+interface Range {
+  readonly after: bigint;
+  readonly upTo: bigint;
+}
+
+/** Returns undefined if the series of the expressions have no NaN in the range. */
+async function scopeOfNaN(
+  query: WorkingQuery,
+  rule: Rule,
+  expressions: readonly Expression[],
+  range: Range,
+  sawNaN: boolean,
+): Promise<Scope | undefined> {
+  const names = new Set(expressions.flatMap(seriesIn).map(({ text }) => text));
   const numeric = new Set<string>();
   let hasNaN = sawNaN;
   for (const series of seriesOf(rule).filter(({ text }) => names.has(text))) {
-    const window = { after: at - rule.statement.overTicks, upTo: at };
-    const sums = await aggregateAll(query, rule, "sum", series, window).catch((error: unknown) => {
+    const sums = await aggregateAll(query, rule, "sum", series, range).catch((error: unknown) => {
       // Only numbers can be NaN.
       if (hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH")) return [];
       throw error;
@@ -62,9 +93,7 @@ export async function columnsWithoutNaN(
     hasNaN ||= sums.some(Number.isNaN);
   }
   if (!hasNaN || numeric.size === 0) return undefined;
-  const changed = new Set([...comparisons, ...aggregates].map(({ column }) => column));
-  const scope = { numeric, overTicks: rule.statement.overTicks, precision: query.options.precision };
-  return rule.columns.map((expression, column) => (changed.has(column) ? withoutNaN(expression, scope) : expression));
+  return { numeric, overTicks: rule.statement.overTicks, precision: query.options.precision };
 }
 
 interface Scope {
