@@ -1,34 +1,37 @@
-import { isPrefixPath, isWildcard, nodesOf, type PathPattern, parentOf } from "@ringtide/common";
+import { findPrefix, isPrefixPath, isWildcard, nodesOf, type PathPattern, parentOf } from "@ringtide/common";
 import type { Device, Schema } from "../schema/schema.ts";
 
 /** Selects series like a deletion does: those at or below a match of any pattern. */
 export class SeriesPatterns {
-  readonly #patterns: readonly PathPattern[];
   /** All series below these paths match. */
-  readonly #subtrees: readonly string[];
+  readonly #subtrees: ReadonlySet<string>;
   /** Every device with a matching series is at or below one of these paths. */
   readonly #tops: readonly string[];
+  /** A repair has a pattern for each of a thousand devices, and must not try all of them on every device of a fleet. */
+  readonly #byTop: ReadonlyMap<string, readonly PathPattern[]>;
 
   constructor(patterns: readonly PathPattern[]) {
-    this.#patterns = patterns;
-    this.#subtrees = patterns.filter(({ takesAllBelow }) => takesAllBelow).map(({ prefixPath }) => prefixPath);
-    this.#tops = Array.from(new Set(patterns.map(topOf)));
+    this.#subtrees = new Set(patterns.filter(({ takesAllBelow }) => takesAllBelow).map(({ prefixPath }) => prefixPath));
+    this.#byTop = Map.groupBy(patterns, topOf);
+    this.#tops = Array.from(this.#byTop.keys());
   }
 
   /** Returns the measurements of a device that match. */
   among(device: string, measurements: readonly string[]): readonly string[] {
     if (this.#takesAllOf(device)) return measurements;
-    if (!this.#isNear(device)) return [];
+    const near = this.#near(device);
+    if (near.length === 0) return [];
     const nodes = nodesOf(device);
-    return measurements.filter((name) => this.#patterns.some((pattern) => pattern.matchesPrefixOf([...nodes, name])));
+    return measurements.filter((name) => near.some((pattern) => pattern.matchesPrefixOf([...nodes, name])));
   }
 
   /** True if a series of the device would match, whether it exists or not. */
   mayMatch(device: string): boolean {
     if (this.#takesAllOf(device)) return true;
-    if (!this.#isNear(device)) return false;
+    const near = this.#near(device);
+    if (near.length === 0) return false;
     const nodes = nodesOf(device);
-    return this.#patterns.some((pattern) => {
+    return near.some((pattern) => {
       const last = pattern.nodes.at(-1) as string;
       return pattern.matchesPrefixOf([...nodes, isWildcard(last) ? last.replaceAll("*", "x") : last]);
     });
@@ -41,11 +44,12 @@ export class SeriesPatterns {
 
   matches(device: Device): boolean {
     if (this.#takesAllOf(device.path)) return true;
-    if (!this.#isNear(device.path)) return false;
+    const near = this.#near(device.path);
+    if (near.length === 0) return false;
     const nodes = nodesOf(device.path);
     for (let at = 0; at < device.seriesCount; at++) {
       const path = [...nodes, device.nameAt(at)];
-      if (this.#patterns.some((pattern) => pattern.matchesPrefixOf(path))) return true;
+      if (near.some((pattern) => pattern.matchesPrefixOf(path))) return true;
     }
     return false;
   }
@@ -67,11 +71,17 @@ export class SeriesPatterns {
   }
 
   #takesAllOf(device: string): boolean {
-    return this.#subtrees.some((path) => isPrefixPath(path, device));
+    return this.#subtrees.size > 0 && findPrefix(device, (path) => this.#subtrees.has(path)) !== undefined;
   }
 
-  #isNear(device: string): boolean {
-    return this.#tops.some((top) => isPrefixPath(top, device));
+  /** Returns the patterns whose tops are at or above a device. */
+  #near(device: string): readonly PathPattern[] {
+    let near: readonly PathPattern[] = [];
+    findPrefix(device, (path) => {
+      near = near.concat(this.#byTop.get(path) ?? []);
+      return false;
+    });
+    return near;
   }
 }
 
