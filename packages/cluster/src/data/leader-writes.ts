@@ -99,8 +99,9 @@ export class LeaderWrites {
   constructor(parts: LeaderWritesParts) {
     this.#parts = parts;
     this.#synced = new SyncedWrites(parts);
-    const { storage, metaState, time } = parts;
-    this.removals = new Removals({ storage, metaState, time, visibleFrom: () => this.#synced.visibleFrom() });
+    const { storage, metaState, time, options } = parts;
+    const visibleFrom = () => this.#synced.visibleFrom();
+    this.removals = new Removals({ storage, metaState, time, precision: options.precision, visibleFrom });
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {

@@ -1,4 +1,4 @@
-import { type Deadline, supports } from "@ringtide/common";
+import { type Deadline, type Precision, supports, ticksOf } from "@ringtide/common";
 import {
   type CheckedWrite,
   type Command,
@@ -17,9 +17,16 @@ export interface RemovalsParts {
   readonly storage: () => ReplicaStorage;
   readonly metaState: { readonly clusterVersion: number };
   readonly time: Pick<ClusterTime, "nowTicks">;
+  readonly precision: Precision;
   /** See `SyncedWrites.visibleFrom`. */
   readonly visibleFrom: () => (device: string) => bigint;
 }
+
+/**
+ * People who delete a month of rows keep its results, also if they go by another order, or a stray row precedes it. This
+ * is the shortest month, less a margin for bounds that leave out its ends.
+ */
+const LONG_DELETION_MS = 25 * 86_400_000;
 
 /** Adds the `Removal` to the commands that remove rows, on the leader of a data group. It raises the horizons. */
 export class Removals {
@@ -57,9 +64,14 @@ export class Removals {
     limit: () => number = () => Number.POSITIVE_INFINITY,
   ): Promise<T> {
     if (!this.#isOn) return append(log);
-    const { time, visibleFrom } = this.#parts;
+    const { time, precision, visibleFrom } = this.#parts;
     const storage = this.#parts.storage();
-    const search = storage.changes.searchRemoval({ command, visibleFrom: visibleFrom(), now: time.nowTicks() });
+    const search = storage.changes.searchRemoval({
+      command,
+      visibleFrom: visibleFrom(),
+      now: time.nowTicks(),
+      longTicks: ticksOf(LONG_DELETION_MS, precision),
+    });
     const stopWatching = log.watch((spans) => {
       for (const span of spans) search.noteWritten(span);
     });

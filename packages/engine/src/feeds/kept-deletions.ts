@@ -15,7 +15,7 @@ export interface KeptDeletion {
   readonly index: number;
   /** True when the series themselves were deleted. */
   readonly dropsSeries: boolean;
-  /** Set if it has left its series no earlier point; see `Removal`. */
+  /** Set if it is a trim; see `Removal`. */
   readonly isTrim?: true;
   readonly from: bigint;
   readonly to: bigint;

@@ -14,7 +14,12 @@ export async function remove(
   command: Command,
   { now = MAX_TIME - 1n, visibleFrom = MIN_TIME, signal = new AbortController().signal } = {},
 ): Promise<void> {
-  const search = host.engine.changes.searchRemoval({ command, now, visibleFrom: () => visibleFrom });
+  const search = host.engine.changes.searchRemoval({
+    command,
+    now,
+    longTicks: MAX_TIME,
+    visibleFrom: () => visibleFrom,
+  });
   await search.match();
   if (!signal.aborted) await search.findEarlierPoints(signal);
   await search.findVersions();
