@@ -1,22 +1,21 @@
-import type { Position } from "@ringtide/cluster";
-import { asRingtideError, Deadline, type PathPattern, splitPath, supports } from "@ringtide/common";
+import type { Changes, Position } from "@ringtide/cluster";
+import { asRingtideError, Deadline, Pacer, type PathPattern, splitPath, supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/query";
 import type { Pattern } from "../into/paths.ts";
 import { PatternIndex } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { patternsOfDevices } from "./horizons.ts";
+import type { ChangeKind } from "./pending-changes.ts";
 
-/** Times at which the rows of a device may have changed. Without a device, those of any device may have. */
-export interface Change extends TimeRange {
-  readonly device: string | undefined;
-  /** False if rows were only written. */
-  readonly mayRemove: boolean;
-}
+/** Takes times at which the rows of a device may have changed. Without a device, those of any device may have. */
+export type Collect = (device: string | undefined, range: TimeRange, how: ChangeKind) => void;
 
 export interface PollReader {
   readonly reads: readonly Pattern[];
-  /** Called after each poll with the changes before `position` that the reader has not had yet, and possibly others. */
-  onChanges(changes: readonly Change[], position: Position): void;
+  /** Called once a poll has its answer. The result gets the changes that the reader has not had yet, and possibly others. */
+  collector(): Collect;
+  /** Called after all changes before `position` were collected. */
+  onPosition(position: Position): void;
 }
 
 interface Subscriber {
@@ -81,12 +80,12 @@ export class ChangePoll {
     let shared: Position | undefined;
     for (const [position, subscribers] of Map.groupBy(this.#subscribers, (one) => one.position))
       try {
-        const answer = await this.#read(position, subscribers);
+        const reached = await this.#read(position, subscribers);
         // A new reader must not begin before its creation, but any position of this poll is later.
-        shared ??= answer.position;
+        shared ??= reached;
         for (const subscriber of subscribers) {
           subscriber.position = shared;
-          if (!subscriber.signal.aborted) subscriber.reader.onChanges(answer.changes.get(subscriber) ?? [], shared);
+          if (!subscriber.signal.aborted) subscriber.reader.onPosition(shared);
         }
       } catch (error) {
         if (this.#stopped.aborted) return;
@@ -97,29 +96,34 @@ export class ChangePoll {
       }
   }
 
-  async #read(
-    position: Position | undefined,
-    subscribers: readonly Subscriber[],
-  ): Promise<{ readonly position: Position; readonly changes: ReadonlyMap<Subscriber, readonly Change[]> }> {
+  /** Passes the changes since a position to their readers, and returns the position after them. */
+  async #read(position: Position | undefined, subscribers: readonly Subscriber[]): Promise<Position> {
     const { cluster, clock, queryTimeoutMs } = this.#options;
     const how = { deadline: new Deadline(clock, queryTimeoutMs), signal: this.#stopped };
-    if (position === undefined) return { position: await cluster.changes.now(how), changes: new Map() };
-    const index = new PatternIndex<Subscriber>();
-    for (const subscriber of subscribers)
-      for (const nodes of subscriber.reader.reads) index.add(nodes.with(-1, "*"), subscriber);
+    if (position === undefined) return await cluster.changes.now(how);
     const patterns: readonly PathPattern[] = patternsOfDevices(subscribers.flatMap(({ reader }) => reader.reads));
     const answer = await cluster.changes.since({ position, patterns }, how);
-    const changes = new Map<Subscriber, Change[]>(subscribers.map((subscriber) => [subscriber, []]));
-    const add = (device: string | undefined, ranges: readonly TimeRange[], mayRemove: boolean): void => {
-      const readers = device === undefined ? subscribers : index.overlapping([[...splitPath(device), "*"]]);
-      for (const reader of readers)
-        for (const { from, to } of ranges) changes.get(reader)?.push({ device, from, to, mayRemove });
-    };
-    for (const { device, spans } of answer.devices) add(device, spans, false);
-    for (const gap of answer.gaps) add(gap.device, [gap], true);
-    // People trim and drop old rows because they keep the results.
-    for (const deletion of answer.deletions.filter(({ kind }) => kind === "delete"))
-      for (const { path } of deletion.devices) add(path, [deletion], true);
-    return { position: answer.position, changes };
+    const index = new PatternIndex<Collect>();
+    const all = subscribers.map(({ reader }) => {
+      const collect = reader.collector();
+      for (const nodes of reader.reads) index.add(nodes.with(-1, "*"), collect);
+      return collect;
+    });
+    const pacer = new Pacer(clock);
+    for (const [device, ranges, kind] of changesIn(answer)) {
+      if (pacer.isDue) await pacer.pace();
+      for (const collect of device === undefined ? all : index.overlapping([[...splitPath(device), "*"]]))
+        for (const range of ranges) collect(device, range, kind);
+    }
+    return answer.position;
   }
+}
+
+function* changesIn(answer: Changes): Generator<readonly [string | undefined, readonly TimeRange[], ChangeKind]> {
+  for (const { device, spans } of answer.devices) yield [device, spans, "written"];
+  for (const gap of answer.gaps)
+    yield [gap.device, [gap], gap.cause === "expired" || gap.cause === "trimmed" ? "removed" : "unknown"];
+  // People trim and drop old rows because they keep the results.
+  for (const deletion of answer.deletions.filter(({ kind }) => kind === "delete"))
+    for (const { path } of deletion.devices) yield [path, [deletion], "removed"];
 }

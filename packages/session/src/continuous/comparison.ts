@@ -10,6 +10,7 @@ import type { Target } from "../into/targets.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { Finality, FinalityOf } from "./finality.ts";
 import { hullOf } from "./pending-changes.ts";
+import type { Protection } from "./protection.ts";
 import type { RunRange } from "./schedule.ts";
 import { type Open, readByDevice, selectOf } from "./source-reads.ts";
 import { targetDevicesOf, type Unit } from "./units.ts";
@@ -25,6 +26,7 @@ interface ComparedSlice {
   readonly isMissed: boolean;
   /** Differences in earlier final windows are not caused by the change. */
   readonly changedFrom: bigint;
+  readonly protection: Protection | undefined;
 }
 
 /** Stored results that the query no longer returns: for each measurement and device, their times in ascending order. */
@@ -47,6 +49,8 @@ export class Comparison {
   points = 0;
   /** The final results that a change would have replaced or removed. */
   kept: RunRange | undefined;
+  /** The other results that differ, and stay because of the slice's protection. */
+  spared: RunRange | undefined;
   readonly #slice: ComparedSlice;
   /** The times at which some statement has a result, by series. */
   readonly #computed = new Map<string, Set<bigint>>();
@@ -80,16 +84,18 @@ export class Comparison {
     return blocks.flatMap((block) =>
       blockWithPoints(block, (target) => {
         if (!owns(target)) return () => false;
-        return this.#testOf(pathOf(target), stored.get(pathOf(target)), finalityOf(target));
+        return this.#testOf(target, stored.get(pathOf(target)), finalityOf(target));
       }),
     );
   }
 
   #testOf(
-    path: string,
+    target: Target,
     stored: StoredSeries | undefined,
     { horizon, replaceableFrom }: Finality,
   ): (time: bigint, value: Value) => boolean {
+    const path = pathOf(target);
+    const replacesFrom = this.#slice.protection?.replacesFrom(target);
     const computed = this.#computed.get(path) ?? new Set();
     this.#computed.set(path, computed);
     return (time, value) => {
@@ -99,8 +105,9 @@ export class Comparison {
       if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);
       // The target may have another numeric type than the column.
       if (String(known) === String(value)) return false;
-      if (time >= (replaceableFrom ?? time)) return true;
-      if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time);
+      const isFinal = time < (replaceableFrom ?? time);
+      if (!isFinal && time >= (replacesFrom ?? time)) return true;
+      if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time, isFinal);
       return false;
     };
   }
@@ -115,11 +122,12 @@ export class Comparison {
       for (const time of values.keys()) {
         const isMissing = computed?.has(time) !== true && time >= this.#slice.removableFrom;
         const isFinal = time < (finality.replaceableFrom ?? time);
-        if (isMissing && isFinal) this.#keep(time);
+        const isRemoved = isMissing && !isFinal && time >= (this.#slice.protection?.removesFrom ?? time);
+        if (isMissing && !isRemoved) this.#keep(time, isFinal);
         const last = ranges.at(-1);
-        if (isMissing && !isFinal && isAdjacent && last !== undefined && computed === undefined) last.to = time;
-        else if (isMissing && !isFinal) ranges.push({ from: time, to: time });
-        isAdjacent = isMissing && !isFinal;
+        if (isRemoved && isAdjacent && last !== undefined && computed === undefined) last.to = time;
+        else if (isRemoved) ranges.push({ from: time, to: time });
+        isAdjacent = isRemoved;
       }
       if (ranges.length === 0) continue;
       const devices = stale.get(measurement) ?? [];
@@ -129,8 +137,10 @@ export class Comparison {
     return stale;
   }
 
-  #keep(time: bigint): void {
-    if (time >= this.#slice.changedFrom) this.kept = hullOf(this.kept, { start: time, end: time + 1n });
+  #keep(time: bigint, isFinal: boolean): void {
+    const range = { start: time, end: time + 1n };
+    if (!isFinal) this.spared = hullOf(this.spared, range);
+    else if (time >= this.#slice.changedFrom) this.kept = hullOf(this.kept, range);
   }
 
   #count(): void {

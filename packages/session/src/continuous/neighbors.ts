@@ -5,6 +5,7 @@ import { entryOf } from "@ringtide/sql";
 import { type ColumnBatch, isNumericType, seriesTypeOf } from "@ringtide/tsfile";
 import type { Pattern } from "../into/paths.ts";
 import type { Horizons } from "./horizons.ts";
+import type { ChangedRange } from "./pending-changes.ts";
 import type { RunRange } from "./schedule.ts";
 import { deviceOf, listSeries, type Read, readAggregates, readByDevice, selectOf } from "./source-reads.ts";
 
@@ -31,15 +32,24 @@ interface MarginSearch {
   readonly ticks: bigint;
 }
 
-/** Returns from when consumption may depend on readings at or after `time`, and when the last step before it began. */
+/** Returns from when consumption may depend on the changed readings, and when the last step before them began. */
 export async function marginBefore(
   search: MarginSearch,
-  time: bigint,
+  { start: time, devices, how }: ChangedRange,
 ): Promise<{ readonly start: bigint; readonly stepStart: bigint }> {
   const { read, counters, limits } = search;
-  const firsts = await readAggregates(read, selectOf(counters, { end: time }, "min_time"));
+  const since =
+    how === "written" ? await readAggregates(read, selectOf(counters, { start: time }, "max_time")) : undefined;
+  // The margin of a silent meter lies at its last readings, however old those are.
+  const mayHaveChanged = (path: string): boolean =>
+    since?.has(path) !== false && devices?.has(deviceOf(path)) !== false;
+  const readChanged = async (aggregate: "min_time" | "max_time"): Promise<ReadonlyMap<string, bigint>> => {
+    const all = await readAggregates(read, selectOf(counters, { end: time }, aggregate));
+    return new Map(all.entries().filter(([path]) => mayHaveChanged(path)));
+  };
+  const firsts = await readChanged("min_time");
   const margins = await readMargins(search, time, firsts, true);
-  const lasts = await readAggregates(read, selectOf(counters, { end: time }, "max_time"));
+  const lasts = await readChanged("max_time");
   const starts = Array.from(firsts, ([path, first]) => margins.get(path) ?? first);
   return { start: later(starts.reduce(earlier, time), limits.start), stepStart: lasts.values().reduce(earlier, time) };
 }

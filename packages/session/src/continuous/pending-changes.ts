@@ -1,10 +1,15 @@
 import { earlier, later } from "@ringtide/query";
 import type { RunRange } from "./schedule.ts";
 
+/** `written`: no row was removed. `removed`: some may have been. `unknown`: the data groups have lost track. */
+export type ChangeKind = "written" | "removed" | "unknown";
+
 /** Changes that one task repairs together. */
 export interface ChangedRange extends RunRange {
   /** The changed range of each device. Undefined if any device may have changed. */
   readonly devices: ReadonlyMap<string, RunRange> | undefined;
+  /** Undefined for missed runs and REFRESH. */
+  readonly how?: ChangeKind;
 }
 
 /** Beyond these limits, the closest ranges of a device are merged, and then all devices. */
@@ -17,8 +22,15 @@ const MIN_SHARED_WINDOWS = 4n;
 export class PendingChanges {
   /** The key `undefined` stands for all devices. */
   readonly #ranges = new Map<string | undefined, readonly RunRange[]>();
+  #how: ChangeKind = "written";
+  #unknown: RunRange | undefined;
 
-  add(device: string | undefined, range: RunRange): void {
+  add(device: string | undefined, range: RunRange, how: ChangeKind): void {
+    if (how === "unknown") {
+      this.#unknown = hullOf(this.#unknown, range);
+      return;
+    }
+    if (how === "removed") this.#how = how;
     const key = this.#ranges.size < MAX_DEVICES || this.#ranges.has(device) ? device : undefined;
     this.#ranges.set(key, withRange(this.#ranges.get(key) ?? [], range));
   }
@@ -44,9 +56,14 @@ export class PendingChanges {
         bucket.devices.set(device, hullOf(bucket.devices.get(device), range));
         buckets.set(key, bucket);
       }
-    this.#ranges.clear();
     const all = [...ofAll, ...buckets.values().map(({ range, devices }) => ({ ...range, devices }))];
-    return all.sort((a, b) => Number(a.start - b.start));
+    const taken = all.sort((a, b) => Number(a.start - b.start)).map((range) => ({ ...range, how: this.#how }));
+    // Last, so that the known changes no longer show as differences.
+    if (this.#unknown !== undefined) taken.push({ ...this.#unknown, devices: undefined, how: "unknown" });
+    this.#ranges.clear();
+    this.#how = "written";
+    this.#unknown = undefined;
+    return taken;
   }
 }
 

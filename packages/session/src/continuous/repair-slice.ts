@@ -6,6 +6,7 @@ import type { Assignment } from "./assignment.ts";
 import { Comparison, type StaleResults } from "./comparison.ts";
 import type { Definition } from "./definition.ts";
 import { type Horizons, readHorizons } from "./horizons.ts";
+import type { Protection } from "./protection.ts";
 import { computeRun, creatorOf, type QueryParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { computeTranslatedRun } from "./translated-run.ts";
@@ -46,11 +47,12 @@ export async function repairSlice(
   options: SessionServiceOptions,
   parts: QueryParts,
   slice: Slice,
+  protection: Protection | undefined,
 ): Promise<SliceOutcome> {
   const { assignment, definition, border, range, units } = slice;
   const rows = definition.grid.rowsOf(range);
   const horizons = await horizonsOf(options, slice);
-  const comparison = new Comparison({ ...slice, rows });
+  const comparison = new Comparison({ ...slice, rows, protection });
   const within = units?.flatMap(({ devices }) => devices);
   const run = {
     assignment,
@@ -66,6 +68,8 @@ export async function repairSlice(
     : computeTranslatedRun(options, parts, { ...run, definition }));
   const stale = comparison.findStale();
   const unrepaired: [RunRange, string][] = comparison.kept === undefined ? [] : [[comparison.kept, FINAL]];
+  if (comparison.spared !== undefined && protection !== undefined)
+    unrepaired.push([comparison.spared, protection.reason]);
   if (omission !== undefined && omission.isRemark !== true && !slice.isMissed) unrepaired.push([rows, omission.text]);
   const isShared = parts.chains.writersOf(definition.writes).some(({ place }) => place !== assignment.query.place);
   if (stale.size > 0 && isShared) unrepaired.push([rows, SHARED]);

@@ -1,6 +1,7 @@
 import { hasCode, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { roughTicks } from "@ringtide/sql";
+import { MAX_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
@@ -9,6 +10,7 @@ import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./de
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
 import type { ChangedRange } from "./pending-changes.ts";
+import { AFTER_LOSS, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
@@ -100,14 +102,17 @@ export class RepairTask {
         { start: first, end: grid.rowsOf(limits).start },
         "their source rows had expired before the query was created",
       );
-    const { start, end, changedFrom } = kind === "changes" ? await this.#widen(definition, limits) : this.#asOrdered();
+    const isWidened = kind === "changes" && changed.how !== "unknown";
+    const { start, end, changedFrom } = isWidened ? await this.#widen(definition, limits) : this.#asOrdered();
     const finalBefore = await this.#reportFinal(definition, limits);
     this.start = later(start, limits.start);
     // A missed window gets its result from the rows that are left.
     if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
     this.#end = earlier(end, limits.end);
     if (kind !== "missed" && end < limits.end) this.#end = grid.lastTimeOfFirstFrom(grid.floor(end - 1n)) + 1n;
-    this.#changedFrom = grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
+    // Final results always differ from what is left of their rows, so only a known change makes them suspect.
+    this.#changedFrom =
+      changed.how === "unknown" ? MAX_TIME : grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
     this.#isPrepared = true;
   }
 
@@ -129,7 +134,7 @@ export class RepairTask {
     const counters = reads.flatMap((nodes) => reach.counters.map((name) => nodes.with(-1, name)));
     const ticks = MARGIN_WINDOWS * windowTicksOf(definition, this.#options.precision);
     const search = { read, counters, limits, ticks };
-    const before = reach.isMeter ? await marginBefore(search, changed.start) : undefined;
+    const before = reach.isMeter ? await marginBefore(search, changed) : undefined;
     let end: bigint | undefined = changed.end + (translated?.lookBackTicks ?? 0n);
     if (reach.forward === "newest" || end >= limits.end) end = undefined;
     else if (reach.forward === "margin") end = await marginAfter(search, end);
@@ -156,7 +161,7 @@ export class RepairTask {
       const own = (device === undefined ? undefined : changed.devices?.get(device)) ?? changed;
       const range = { start: later(own.start, limits.start), end: earlier(own.end, limits.end) };
       const { start } = grid.rowsOf(range);
-      if (horizon !== undefined && range.start < range.end && start < horizon)
+      if (changed.how !== "unknown" && horizon !== undefined && range.start < range.end && start < horizon)
         report({ start, end: grid.lastTimeOfFirstFrom(grid.floor(earlier(range.end, horizon) - 1n)) + 1n }, FINAL);
     }
     // Without units, a column may still have the horizon of its own device.
@@ -206,10 +211,22 @@ export class RepairTask {
   async #repair(slice: Slice): Promise<void> {
     const { start, end } = slice.definition.grid.rowsOf(slice.range);
     if (start >= end) return;
-    const { points, warning, unrepaired } = await repairSlice(this.#options, this.#parts, slice);
+    const protection = await this.#protectionOf(slice);
+    const { points, warning, unrepaired } = await repairSlice(this.#options, this.#parts, slice, protection);
     this.#points = Math.max(this.#points, points);
     if (warning !== undefined) this.#assignment.warn(warning);
     for (const [range, reason] of unrepaired) this.order.report(range, reason);
+  }
+
+  async #protectionOf({ definition, range, units }: Slice): Promise<Protection | undefined> {
+    if (this.order.changed.how === "unknown") return AFTER_LOSS;
+    if (this.order.kind !== "refresh") return undefined;
+    const { grid, reads } = definition;
+    const within = units?.flatMap(({ devices }) => devices);
+    const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, within);
+    const { hasUntrackedData } = this.#options.cluster.metaState;
+    const trackedFrom = hasUntrackedData ? MAX_TIME : grid.rowsOf(writtenRangeOf(definition)).start;
+    return await protectionOfRefresh(read, reads, grid.rowsOf(range), trackedFrom);
   }
 
   /** Returns false if the slice cannot be smaller. */

@@ -4,7 +4,7 @@ import { earlier, later } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import type { Change, PollReader } from "./change-poll.ts";
+import type { Collect, PollReader } from "./change-poll.ts";
 import { type Definition, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { type ChangedRange, hullOf, PendingChanges } from "./pending-changes.ts";
 import { RepairTask, type TaskOrder } from "./repair-task.ts";
@@ -84,12 +84,12 @@ export class Repairs implements PollReader, BackgroundWork {
   /** Before cluster version 7, no changes are reported, but the readings of a meter still complete earlier windows. */
   afterRun(range: RunRange): void {
     if (supports(this.#options.cluster.metaState, "repairedQueries") || !this.#definition.reach.isMeter) return;
-    if (this.isPossible) this.#pending.add(undefined, range);
+    if (this.isPossible) this.#pending.add(undefined, range, "written");
     this.#position = undefined;
     this.#takePending();
   }
 
-  onChanges(changes: readonly Change[], position: Position): void {
+  collector(): Collect {
     const definition = this.#definition;
     const { schedule, reach, translated } = definition;
     const { next = schedule.first } = this.#assignment;
@@ -100,12 +100,16 @@ export class Repairs implements PollReader, BackgroundWork {
     const endedBefore = translated?.hasCondition === false ? earlier(end, schedule.upTo(reached - 1n)) : end;
     const ofWritten = definition.grid.rowsOf({ start: first, end }).readEnd;
     const ofEnded = definition.grid.rowsOf({ start: first, end: endedBefore }).readEnd;
-    for (const { device, from, to, mayRemove } of end > first ? changes : []) {
-      const isPunctual = from >= (mayRemove ? ofWritten : ofEnded) && !reach.isMeter;
-      if (isPunctual || (start !== undefined && to + (translated?.lookBackTicks ?? 0n) < start)) continue;
+    return (device, { from, to }, how) => {
+      const isPunctual = from >= (how === "written" ? ofEnded : ofWritten) && !reach.isMeter;
+      if (end <= first || isPunctual) return;
+      if (start !== undefined && to + (translated?.lookBackTicks ?? 0n) < start) return;
       // Windows with later ends are computed afterward, so a range that never ends needs no more.
-      this.#pending.add(device, { start: earlier(from, ofWritten), end: earlier(to, ofWritten) + 1n });
-    }
+      this.#pending.add(device, { start: earlier(from, ofWritten), end: earlier(to, ofWritten) + 1n }, how);
+    };
+  }
+
+  onPosition(position: Position): void {
     this.#position = position;
     this.#takePending();
   }

@@ -1,0 +1,104 @@
+import { describe, expect, it } from "vitest";
+import { EPOCH_MS } from "../src/index.ts";
+import { create, running, summing } from "./support/continuous.ts";
+
+const [HOUR, DAY] = [3_600_000, 86_400_000];
+const REPAIR_MS = 25_000;
+/** No query computes it, so a result that keeps this value was not recomputed. */
+const MARK = -1;
+
+describe("deleting raw rows by the month changes no result", () => {
+  const day = (number: number) => EPOCH_MS + number * DAY;
+  const month = (number: number) => `time >= ${day(30 * number)} AND time < ${day(30 * number + 30)}`;
+
+  it.each([
+    ["out of order", [month(1), month(0)]],
+    ["if a month's first row stays", [month(0).replace(">=", ">"), month(1)]],
+    ["if a month's last day stays", [`time >= ${day(0)} AND time <= ${day(29)}`, month(1)]],
+    ["after a row from a clock that was not set", [month(0), month(1)], 1],
+  ])("%s", async (_, conditions, strayTime = day(0)) => {
+    const at = await running();
+    await at.fill("root.raw.d", strayTime, 1);
+    await at.fill("root.raw.d", day(0), 2 * 61, 12 * HOUR);
+    await at.sql(summing("q", "raw", "1d"));
+    await at.switchOff(61 * DAY);
+    const before = await at.values("q");
+    expect(before).toEqual(Array.from({ length: 61 }, () => 2));
+    for (const condition of conditions) {
+      await at.sql(`DELETE FROM root.raw.d.v WHERE ${condition}`);
+      await at.cluster.run(REPAIR_MS);
+      expect(await at.values("q")).toEqual(before);
+    }
+  });
+});
+
+describe("REFRESH keeps imported results whose rows the cluster never had", () => {
+  it.each([
+    ["sum(v)", "::(v)", ""],
+    ["count(v)", "::(v)", ""],
+    ["count(v)", "::(v)", "ALIGN BY DEVICE"],
+    ["sum(v)", "d(v)", "ALIGN BY TAGS(host)"],
+  ])("%s INTO %s %s", async (item, target, clauses) => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS - 25_000, 25);
+    const imported = [-50_000, -40_000, -30_000, -20_000].map((offsetMs) => `(${EPOCH_MS + offsetMs}, 77)`);
+    await at.sql(`INSERT INTO root.q.d(time, v) VALUES ${imported.join()}`);
+    await at.sql(create("q", `SELECT ${item} INTO root.q.${target} FROM root.raw.* GROUP BY time(10s) ${clauses}`));
+    await at.runUntil(EPOCH_MS + 12_000);
+    await at.sql(`REFRESH CQ q FROM ${EPOCH_MS - 50_000} TO ${EPOCH_MS}`);
+    await at.cluster.run(5000);
+    expect((await at.values("q")).slice(0, 5)).toEqual([77, 77, 77, 10, 10]);
+    expect((await at.show())[0]?.["last error"]).toMatch(/59:10\S+ to \S+59:30\S+ may be wrong: .*imported/);
+  });
+
+  it("but removes the query's own results of deleted rows", async () => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS, 30);
+    await at.sql(summing("q", "raw", "10s"), "ALTER CQ q WITHOUT REPAIR");
+    await at.runUntil(EPOCH_MS + 35_000);
+    await at.sql(`DELETE FROM root.raw.d.v WHERE time >= ${EPOCH_MS + 10_000} AND time < ${EPOCH_MS + 21_000}`);
+    await at.sql(`REFRESH CQ q FROM ${EPOCH_MS} TO now()`);
+    await at.cluster.run(5000);
+    expect(await at.values("q")).toEqual([10, 9]);
+  });
+});
+
+it.each(["sum(v)", "consumption(v) + 10"])(
+  "after a restore, old results that differ from their rows are reported, and stay: %s",
+  async (item) => {
+    const at = await running();
+    await at.fill("root.raw.d", EPOCH_MS - 10_000, 50);
+    await at.fill("root.raw.d", EPOCH_MS + 50_000, 20);
+    await at.sql(create("q", `SELECT ${item} INTO root.q.d(v) FROM root.raw.d GROUP BY time(10s)`));
+    await at.runUntil(EPOCH_MS + 75_000);
+    await at.sql(`DELETE FROM root.raw.d.v WHERE time < ${EPOCH_MS + 5000}`, "FLUSH");
+    await at.sql(
+      `INSERT INTO root.q.d(time, v) VALUES (${EPOCH_MS + 20_000}, ${MARK}), (${EPOCH_MS + 40_000}, ${MARK})`,
+    );
+    await at.cluster.run(80_000);
+    const results = `SELECT v FROM root.q.d WHERE time < ${EPOCH_MS + 60_000}`;
+    const before = await at.rows(results);
+    await at.backUp();
+    const restored = await at.restored(1);
+    await restored.run(REPAIR_MS);
+    expect(await (await at.connect(restored)).rows(results)).toEqual(before);
+    const texts = (await at.problems(restored)).map(({ text }) => text);
+    expect(texts).toContainEqual(
+      expect.stringMatching(/from \S+00:00:20\S+ to \S+00:00:40\S+ may be wrong: .*restore/),
+    );
+  },
+);
+
+it("a silent meter does not make each new reading recompute the results since its last one", async () => {
+  const at = await running();
+  const readings = (from: number, to: number) =>
+    Array.from({ length: to - from }, (_, i) => `(${EPOCH_MS + (from + i) * 1000}, ${1000 + from + i})`).join();
+  await at.sql(`INSERT INTO root.raw.d(time, silent) VALUES ${readings(0, 15)}`);
+  await at.sql(`INSERT INTO root.raw.d(time, v) VALUES ${readings(0, 95)}`);
+  await at.sql(create("q", "SELECT consumption(*) INTO root.q.::(::) FROM root.raw.d GROUP BY time(10s)"));
+  await at.runUntil(EPOCH_MS + 105_000);
+  await at.sql(`INSERT INTO root.q.d(time, v) VALUES (${EPOCH_MS + 30_000}, ${MARK})`);
+  await at.sql(`INSERT INTO root.raw.d(time, v) VALUES ${readings(105, 106)}`);
+  await at.cluster.run(REPAIR_MS);
+  expect((await at.values("q")).slice(0, 10)).toEqual([10, 10, 10, MARK, 10, 10, 10, 10, 10, 10]);
+});
