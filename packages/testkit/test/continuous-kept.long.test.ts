@@ -12,13 +12,13 @@ describe("deleting raw rows by the month changes no result", () => {
   const month = (number: number) => `time >= ${day(30 * number)} AND time < ${day(30 * number + 30)}`;
 
   it.each([
-    ["out of order", [month(1), month(0)]],
-    ["if a month's first row stays", [month(0).replace(">=", ">"), month(1)]],
-    ["if a month's last day stays", [`time >= ${day(0)} AND time <= ${day(29)}`, month(1)]],
+    ["out of order", [month(1), month(0)], day(0)],
+    ["if a month's first row stays", [month(0).replace(">=", ">"), month(1)], day(0)],
+    ["if a month's last day stays", [`time >= ${day(0)} AND time <= ${day(29)}`, month(1)], day(0)],
     ["after a row from a clock that was not set", [month(0), month(1)], 1],
-  ])("%s", async (_, conditions, strayTime = day(0)) => {
+  ])("%s", async (_, conditions, firstTime) => {
     const at = await running();
-    await at.fill("root.raw.d", strayTime, 1);
+    await at.fill("root.raw.d", firstTime, 1);
     await at.fill("root.raw.d", day(0), 2 * 61, 12 * HOUR);
     await at.sql(summing("q", "raw", "1d"));
     await at.switchOff(61 * DAY);
@@ -101,4 +101,16 @@ it("a silent meter does not make each new reading recompute the results since it
   await at.sql(`INSERT INTO root.raw.d(time, v) VALUES ${readings(105, 106)}`);
   await at.cluster.run(REPAIR_MS);
   expect((await at.values("q")).slice(0, 10)).toEqual([10, 10, 10, MARK, 10, 10, 10, 10, 10, 10]);
+});
+
+it("a deletion from before a host joined the fleet makes no result of a tag set final", async () => {
+  const at = await running();
+  await at.fill("root.raw.m.h:a", EPOCH_MS, 40);
+  await at.fill("root.raw.m.h:b", EPOCH_MS + 30_000, 10);
+  const select = "SELECT sum(v) INTO root.q.d(v) FROM root.raw.m.* GROUP BY time(10s) ALIGN BY TAGS(site)";
+  await at.sql("FLUSH", create("q", select));
+  await at.runUntil(EPOCH_MS + 45_000);
+  await at.sql(`DELETE FROM root.raw.** WHERE time >= ${EPOCH_MS + 15_000} AND time < ${EPOCH_MS + 20_000}`);
+  await at.cluster.run(REPAIR_MS);
+  expect([await at.values("q"), await at.doctor()]).toEqual([[10, 5, 10, 20], []]);
 });

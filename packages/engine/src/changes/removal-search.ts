@@ -36,6 +36,8 @@ interface Candidate {
   through: bigint | undefined;
   /** True once an earlier point has been found for step `next`. */
   isDecided: boolean;
+  /** True while a read has shown every trim so far to be without points. */
+  isEmpty: boolean;
   /** True if the trims may remove a row. */
   hasRows: boolean;
 }
@@ -73,7 +75,10 @@ export class ReplicaRemovalSearch implements RemovalSearch {
   async findEarlierPoints(signal: AbortSignal): Promise<void> {
     try {
       for (let open = this.#advanceAll(this.#candidates.values()); open.length > 0; open = this.#advanceAll(open)) {
-        const ranged = open.map((candidate) => ({ candidate, range: this.#rangeBefore(candidate) }));
+        const ranged = open.map((candidate) => ({
+          candidate,
+          range: { from: this.#rangeBefore(candidate).from, to: nextStep(candidate).to },
+        }));
         for (const all of Map.groupBy(ranged, ({ range }) => `${range.from} ${range.to}`).values())
           for (let at = 0; at < all.length; at += DEVICES_PER_SCAN) {
             const some = all.slice(at, at + DEVICES_PER_SCAN).map(({ candidate }) => candidate);
@@ -101,6 +106,7 @@ export class ReplicaRemovalSearch implements RemovalSearch {
             next: 0,
             through: undefined,
             isDecided: false,
+            isEmpty: true,
             hasRows: false,
           });
       }
@@ -137,13 +143,15 @@ export class ReplicaRemovalSearch implements RemovalSearch {
     return state.memtable.has(id) || flushing().some((memtable) => memtable.has(id));
   }
 
+  /** The range includes the step, so that a device which began later gets no horizon from a file that it shares. */
   async #examine(candidates: readonly Candidate[], range: TimeRange, signal: AbortSignal): Promise<void> {
-    const matched = candidates.map(({ device, steps, next }) => ({ device, ids: (steps[next] as Step).ids }));
+    const matched = candidates.map((candidate) => ({ device: candidate.device, ids: nextStep(candidate).ids }));
     const times = await firstPoints(this.#parts.scan, matched, range, signal);
     signal.throwIfAborted();
     for (const [at, candidate] of candidates.entries()) {
-      if (times[at] === undefined) takeStep(candidate);
-      else candidate.isDecided = true;
+      const first = times[at];
+      if (first !== undefined && first < nextStep(candidate).from) candidate.isDecided = true;
+      else takeStep(candidate, first === undefined);
     }
   }
 
@@ -156,7 +164,7 @@ export class ReplicaRemovalSearch implements RemovalSearch {
       this.#isGuessed ||= isOpen(candidate);
       while (isOpen(candidate)) takeStep(candidate);
       const { device, through } = candidate;
-      if (through === undefined) continue;
+      if (through === undefined || candidate.isEmpty) continue;
       const range = { from: (candidate.steps[0] as Step).from, to: through };
       for (const file of replica.files())
         if (file.mayHave(device.id) && file.mayHaveTimes(range))
@@ -214,7 +222,12 @@ function isOpen({ steps, next, isDecided }: Candidate): boolean {
   return !isDecided && next < steps.length;
 }
 
-function takeStep(candidate: Candidate): void {
+function nextStep({ steps, next }: Candidate): Step {
+  return steps[next] as Step;
+}
+
+function takeStep(candidate: Candidate, isEmpty = false): void {
+  candidate.isEmpty &&= isEmpty;
   const { to } = candidate.steps[candidate.next++] as Step;
   candidate.through = later(to, candidate.through ?? to);
 }
