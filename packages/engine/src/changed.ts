@@ -96,7 +96,7 @@ export interface ReplicaChanges {
 
 export interface RemovalRequest {
   readonly command: Command;
-  /** Returns the time before which the TTL hides a device's points. */
+  /** Returns the time before which a device's points do not count as earlier ones, such as those that the TTL hides. */
   readonly visibleFrom: (device: string) => bigint;
   /** No horizon is put after this time. */
   readonly now: bigint;

@@ -16,6 +16,7 @@ describe("deleting raw rows by the month changes no result", () => {
     ["if a month's first row stays", [month(0).replace(">=", ">"), month(1)], day(0)],
     ["if a month's last day stays", [`time >= ${day(0)} AND time <= ${day(29)}`, month(1)], day(0)],
     ["after a row from a clock that was not set", [month(0), month(1)], 1],
+    ["or by the day, after such a row", [0, 1].map((first) => `time >= ${day(first)} AND time < ${day(first + 1)}`), 1],
   ])("%s", async (_, conditions, firstTime) => {
     const at = await running();
     await at.fill("root.raw.d", firstTime, 1);

@@ -1,10 +1,11 @@
-import { type Deadline, type Precision, supports, ticksOf } from "@ringtide/common";
+import { type Deadline, EARLIEST_CLOCK_MS, type Precision, supports, ticksOf } from "@ringtide/common";
 import {
   type CheckedWrite,
   type Command,
   decodeCommand,
   isDeletion,
   isImport,
+  later,
   type Removal,
   type ReplicaStorage,
   withRemoval,
@@ -52,6 +53,14 @@ export class Removals {
     return removesNoTrim ? undefined : command;
   }
 
+  /** Rows from a clock that was not set precede all others, and must not make a trim of the real ones a deletion. */
+  #countedFrom(command: Command): (device: string) => bigint {
+    const visibleFrom = this.#parts.visibleFrom();
+    const earliest = ticksOf(EARLIEST_CLOCK_MS, this.#parts.precision);
+    if (command.kind !== "deleteData" || command.from <= earliest) return visibleFrom;
+    return (device) => later(visibleFrom(device), earliest);
+  }
+
   /**
    * Examines a command, and then calls `append` with a log that adds the result to the entry. That entry may leave out
    * some of the command's devices. `limit` returns a version that none of their removed rows exceeds, if it knows one.
@@ -64,11 +73,11 @@ export class Removals {
     limit: () => number = () => Number.POSITIVE_INFINITY,
   ): Promise<T> {
     if (!this.#isOn) return append(log);
-    const { time, precision, visibleFrom } = this.#parts;
+    const { time, precision } = this.#parts;
     const storage = this.#parts.storage();
     const search = storage.changes.searchRemoval({
       command,
-      visibleFrom: visibleFrom(),
+      visibleFrom: this.#countedFrom(command),
       now: time.nowTicks(),
       longTicks: ticksOf(LONG_DELETION_MS, precision),
     });
