@@ -4,11 +4,14 @@ import { formatTimestamp } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
 import type { Upstream } from "./chains.ts";
+import { openAll } from "./comparison.ts";
 import { type Definition, firstNewTime, neededBefore, rangeOfRun, rangeOfRuns } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, NO_HORIZONS, readHorizons } from "./horizons.ts";
 import { Repairs } from "./repairs.ts";
-import { computeRun, type QueryParts } from "./run.ts";
+import { computeRun, type QueryParts, readAsCreator } from "./run.ts";
 import { type Job, type JobKind, LOOK_EVERY_MS, type Runner } from "./runner.ts";
+import type { RunRange } from "./schedule.ts";
+import { aggregatesOf, selectOf } from "./source-reads.ts";
 import { expiredBefore, longestTtlMs, shortestTtl } from "./source-ttl.ts";
 import { computeTranslatedRun } from "./translated-run.ts";
 import { UpstreamProgress } from "./upstream-progress.ts";
@@ -121,11 +124,14 @@ export class QueryRuns implements JobKind {
     const range = omitsOverlap ? added : { start: later(whole.start, unexpired), end: whole.end };
     const rows = grid.rowsOf(range);
     const firstNew = grid.rowsOf(added).start;
-    const newFrom = isRepeated ? rows.end : firstNew;
+    let newFrom = isRepeated ? rows.end : firstNew;
     const expired = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
     const mayHaveExpired = expired !== undefined && expired > firstNew;
     const needsHorizons = rows.start < rows.end && (newFrom > rows.start || mayHaveExpired);
     const horizons = needsHorizons ? await readHorizons(options, reads, assignment.over.signal) : NO_HORIZONS;
+    const mayBeFinal = rows.start < earlier(horizons.highest ?? rows.start, newFrom);
+    if (mayBeFinal && assignment.last === undefined)
+      newFrom = earlier(newFrom, await this.#endOfResults(assignment, definition, rows));
     const run = { assignment, border, range, newFrom, horizons, isEarly: isEarly && !repairs.isActive };
     const outcome = await (definition.translated === undefined
       ? computeRun(options, this.#parts, { ...run, definition })
@@ -134,6 +140,15 @@ export class QueryRuns implements JobKind {
     const since = formatTimestamp(firstNew, options.precision, assignment.order.zone);
     const note = `the window at ${since} was computed after its start had expired: give the source a longer TTL`;
     return { ...outcome, warning: outcome.warning === undefined ? note : `${note}; ${outcome.warning}` };
+  }
+
+  /** Returns the time after the last result that the targets have in a range. Only a first run may find none there. */
+  #endOfResults(assignment: Assignment, definition: Definition, rows: RunRange): Promise<bigint> {
+    const read = readAsCreator(this.#options, this.#parts, assignment, definition, undefined);
+    return read(selectOf(definition.reads, rows), async (_, query) => {
+      const lasts = await aggregatesOf(openAll(query), selectOf(definition.writes, rows, "max_time"));
+      return lasts.values().reduce(later, rows.start - 1n) + 1n;
+    });
   }
 
   /** Returns the next run if it is due, and its input is either written upstream or about to expire. */
