@@ -4,11 +4,17 @@ import { expect, it } from "vitest";
 
 const status = (code: ErrorCode) => statusOf(new RingtideError(code, "for a reason"));
 
+const OWN_STATUSES: Partial<Record<ErrorCode, number>> = {
+  SUBSCRIPTION_NOT_FOUND: 404,
+  SUBSCRIPTION_TOKEN_OUTDATED: 409,
+  TABLET_TOO_LARGE: 413,
+};
+
 it("never answers 4xx for a failure that may pass, nor 5xx for wrong input", () => {
   for (const code of Object.keys(ERRORS) as ErrorCode[]) {
     const { retryable, outcomeKnown, judges } = ERRORS[code];
     if (retryable || !outcomeKnown) expect(status(code), code).toBe(code === "INTERNAL" ? 500 : 503);
-    if (judges !== undefined) expect(status(code), code).toBe(code === "TABLET_TOO_LARGE" ? 413 : 400);
+    if (judges !== undefined) expect(status(code), code).toBe(OWN_STATUSES[code] ?? 400);
   }
   const waiting = ["DISK_FULL", "READ_ONLY", "CONSISTENCY_UNAVAILABLE", "SESSION_UNKNOWN"] as const;
   expect(waiting.map(status)).toEqual([503, 503, 503, 503]);
