@@ -220,17 +220,27 @@ describe("schema", () => {
 });
 
 describe("small blocks", () => {
-  it("are gathered in row buffers: a thousand single rows take little more memory than their values", async () => {
-    const host = await start();
-    for (let time = 0; time < 1000; time++)
-      host.apply({
-        kind: "insertBlocks",
-        blocks: [block("root.sg.d", [BigInt(time)], ["s", DataType.DOUBLE, [time]], ["t", DataType.TEXT, [`${time}`]])],
-      });
-    expect(host.engine.memtableBytes).toBeLessThan(1000 * 150);
-    const found = await rows(host, "root.sg.d", "s", "t");
-    expect(found).toEqual(Array.from({ length: 1000 }, (_, time) => [BigInt(time), time, `${time}`]));
-  });
+  it.each(["TEXT", "BLOB"] as const)(
+    "with a %s take little more memory in row buffers than their values",
+    async (type) => {
+      const host = await start();
+      for (let time = 0; time < 1000; time++)
+        host.apply({
+          kind: "insertBlocks",
+          blocks: [
+            block(
+              "root.sg.d",
+              [BigInt(time)],
+              ["s", DataType.DOUBLE, [time]],
+              ["t", DataType[type], [`0x${1000 + time}`]],
+            ),
+          ],
+        });
+      expect(host.engine.memtableBytes).toBeLessThan(1000 * 150);
+      const found = await rows(host, "root.sg.d", "s", "t");
+      expect(found).toEqual(Array.from({ length: 1000 }, (_, time) => [BigInt(time), time, `0x${1000 + time}`]));
+    },
+  );
 
   it("keep separate rows, missing values and NaN", async () => {
     const host = await start();

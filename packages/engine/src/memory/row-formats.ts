@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
-import { type RowFormat, type RowLayout, readWidths, writeWidths } from "@ringtide/tsfile";
+import { isSendable, type RowFormat, type RowLayout, readWidths, writeWidths } from "@ringtide/tsfile";
 
 /** Approximate memory of a format, and of each of its columns. */
 const FORMAT_BYTES = 704;
@@ -50,7 +50,8 @@ export class RowFormats {
 
   #numberOfNew(format: RowFormat): number {
     const bytes = FORMAT_BYTES + COLUMN_BYTES * format.columns.length + format.layout.bytes.length;
-    const isNamed = format.isNarrow || this.#namedBytes + bytes <= MAX_NAMED_BYTES;
+    // A layout that cannot be sent, such as one with a BLOB, is another object for each row.
+    const isNamed = format.isNarrow || (isSendable(format.layout) && this.#namedBytes + bytes <= MAX_NAMED_BYTES);
     const shared = isNamed ? undefined : this.#numbers.get(format.typesKey);
     if (shared !== undefined) return shared;
     if (isNamed && !format.isNarrow) this.#namedBytes += bytes;
