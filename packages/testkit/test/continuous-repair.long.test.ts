@@ -274,7 +274,7 @@ describe("results outlive their rows", () => {
     await at.cluster.run(REPAIR_MS);
     expect(await at.results()).toEqual(at.before.filter((row) => !row.startsWith(`${EPOCH_MS + 20_000}`)));
     expect(await at.rows("SHOW DELETIONS")).toHaveLength(1);
-    await at.sql("UNDO DELETION 1");
+    expect(await at.notes("UNDO DELETION 1")).toContain("continuous queries recompute");
     await at.cluster.run(REPAIR_MS);
     expect(await at.results()).toEqual(at.before);
   });

@@ -74,9 +74,7 @@ export function notesOnCluster(records: readonly DeletionRecord[], metaState: Me
   if (metaState.feeds.length > 0 && records.some(({ target }) => target.kind !== "ttl"))
     notes.push("sync targets and exports receive the restored points. Deleted rows that only they had do not return");
   if (metaState.continuousQueries.length > 0)
-    notes.push(
-      "continuous queries do not recompute past windows. If they missed these points, run their SELECT INTO for that time range",
-    );
+    notes.push("continuous queries recompute the windows of restored points, unless those are final");
   return notes;
 }
 
