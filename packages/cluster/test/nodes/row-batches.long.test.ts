@@ -1,6 +1,6 @@
 import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
 import { asRingtideError, type RequestId, splitPath } from "@ringtide/common";
-import { decodeCommand, encodeCommand, type WrittenRow } from "@ringtide/engine";
+import { type Command, decodeCommand, encodeCommand, type WrittenRow } from "@ringtide/engine";
 import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import {
   DataType,
@@ -264,15 +264,15 @@ it("the rows of one request reach all their groups", async () => {
 it.each([0, 1, 2, 4, 8])(
   "a row sees its series in log order, %i ms after it was deleted and recreated with another type",
   async (afterMs) => {
-    const { nodes, leader, follower, a, b, c } = await prepared();
+    const { nodes, leader, follower, a, b, c, lastIndex } = await prepared();
     const series = [{ path: `${b}.s`, type: DataType.INT32, encoding: "", compression: "" }];
-    const changes = [
-      encodeCommand(undefined, { kind: "deleteSeries", patterns: [a, b] }),
-      encodeCommand(undefined, { kind: "createSeries", series }),
-    ];
-    const changed = Promise.all(
-      changes.map((payload) => leader.cluster.coordinator.write(GROUP, undefined, () => payload)),
-    );
+    const send = (command: Command) =>
+      leader.cluster.coordinator.write(GROUP, undefined, () => encodeCommand(undefined, command));
+    const before = lastIndex();
+    const deleted = send({ kind: "deleteSeries", patterns: [a, b] });
+    // The leader examines a deletion first, so a concurrent write could overtake it.
+    await nodes.until("the deletion is in the log", () => lastIndex() > before);
+    const changed = Promise.all([deleted, send({ kind: "createSeries", series })]);
     await nodes.pass(afterMs);
     const writes = [a, c, b].map((device) => write(follower, rowOf(device, 1, 1.5)));
     expect(await nodes.during(Promise.all(writes))).toEqual([1, 1, "TYPE_MISMATCH"]);
