@@ -61,6 +61,8 @@ it("a continuous query of version f7d665ff counts the late rows that a longer TT
   await node.stop();
 
   await node.startAs("today", ONE_REPLICA);
+  // A device that exists when the upgrade completes has no repairs before its first point.
+  await node.prints("tracking changes");
   await write(0);
   await expect.poll(results).toHaveLength(1);
   await influx.rows("ALTER RETENTION POLICY raw ON plant DURATION 9d");
