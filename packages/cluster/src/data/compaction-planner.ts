@@ -110,7 +110,7 @@ export class CompactionPlanner {
 
   async #findSlowFiles(): Promise<void> {
     const storage = this.#parts.storage();
-    const stretches = this.#stretches().map((files) => files.map(({ index }) => index));
+    const stretches = this.#stretches(this.#parts.readers.indexes()).map((files) => files.map(({ index }) => index));
     const groupBytes = sizeOf(storage.files());
     this.#slow.found(await storage.findSlowFiles(stretches, this.#limit()), groupBytes);
   }
@@ -194,7 +194,7 @@ export class CompactionPlanner {
 
   #fullTier(): readonly PlannedCompaction[] {
     const limitBytes = this.#limit();
-    const runs = this.#stretches().map((files) =>
+    const runs = this.#stretches(this.#parts.readers.indexes()).map((files) =>
       filesToCompact(files, this.#parts.policy.compactionFiles, limitBytes),
     );
     const inputs = runs.find((run) => run.length > 0);
@@ -207,7 +207,9 @@ export class CompactionPlanner {
     const roomBytes = rewriteRoomBytes(diskWatch.freeBytes, policy.diskLowWaterBytes);
     const compactionMaxBytes = Math.min(policy.compactionMaxBytes, diskWatch.level > 0 ? roomBytes : Infinity);
     const limitBytes = Math.min(this.#limit(), compactionMaxBytes);
-    const runs = this.#stretches().flatMap((files) => runsOfAll(files, { ...policy, compactionMaxBytes }, limitBytes));
+    const runs = this.#stretches([]).flatMap((files) =>
+      runsOfAll(files, { ...policy, compactionMaxBytes }, limitBytes),
+    );
     return runs.map((inputs) => ({ reason: "full_merge", inputs }));
   }
 
@@ -216,9 +218,10 @@ export class CompactionPlanner {
     if (reason === "late_rows" || reason === "deletions") this.#slow.started(inputs, sizeBytes);
   }
 
-  #stretches(): readonly ReturnType<ReplicaStorage["files"]>[] {
+  /** No compaction may cross the position of a feed. Crossing that of a reader only makes it read some rows again. */
+  #stretches(readerIndexes: readonly number[]): readonly ReturnType<ReplicaStorage["files"]>[] {
     const storage = this.#parts.storage();
-    return stretchesOf(storage.files(), [...positionsOf(storage.feeds()), ...this.#parts.readers.indexes()]);
+    return stretchesOf(storage.files(), [...positionsOf(storage.feeds()), ...readerIndexes]);
   }
 
   #limit(): number {

@@ -184,20 +184,23 @@ it("stops waiting for a reader that has not moved for 7 days, and waits again on
     expect(stateAfter(108)).toEqual([1, 6n]);
   }));
 
-it("does not compact files across a saved position", () =>
+it("compacts files across a saved position only for FULL MERGE", () =>
   simulate(async (nodes) => {
-    const one = await form(nodes, 1);
+    const one = await form(nodes, 1, { compactionFiles: 4 });
     const { changes, data } = one.cluster;
-    for (let time = 0n; time < 4n; time++) {
+    for (let time = 0n; time < 6n; time++) {
       const position = time === 2n ? await changes.now(within(nodes)) : undefined;
       if (position !== undefined) changes.addReaders(() => [{ name: "reader", prefixes: ["root"], position }]);
       await writePoints(one, [[A, time]]);
       await data.flush();
+      await nodes.pass(1100);
     }
-    await nodes.pass(1100);
+    const { storage } = nodes.replica(1);
+    await nodes.until("a tier is compacted", () => storage.files().length < 6);
+    expect(storage.files()).toMatchObject([{ points: 1 }, { points: 1 }, { points: 4 }]);
     await data.compactFiles(true);
-    await nodes.replica(1).storage.compacted();
-    expect(nodes.replica(1).storage.files()).toMatchObject([{ points: 2 }, { points: 2 }]);
+    await storage.compacted();
+    expect(storage.files()).toMatchObject([{ points: 6 }]);
   }));
 
 it("stores nothing new before version 7, and then puts the horizons at the first points", () =>
