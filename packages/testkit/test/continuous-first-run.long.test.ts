@@ -11,7 +11,7 @@ describe.each([
   ["a dropped series", "DROP TIMESERIES root.raw.d.v"],
 ])("the first run of a query after %s", (_, removal) => {
   /** Each of the ten minutes has 30 rows, which are written again after the removal. */
-  async function resultsOfFirstRun(storedResults: number): Promise<readonly number[]> {
+  async function resultsOfFirstRun(storedResults: number): Promise<{ values: readonly number[]; warning: unknown }> {
     const at = await running();
     await at.fill("root.raw.d", START, 300, 2000);
     await at.sql(summing("reader", "raw", "1h"));
@@ -21,14 +21,18 @@ describe.each([
     await at.fill("root.sums.d", START, storedResults, MINUTE);
     await at.sql(summing("sums", "raw", "1m", "RESAMPLE FOR 1h"));
     await at.runUntil(EPOCH_MS + 2 * MINUTE);
-    return at.values("sums");
+    const query = (await at.show()).find((one) => one["cq name"] === "sums");
+    return { values: await at.values("sums"), warning: query?.["last error"] };
   }
 
   it("writes all windows of its range into an empty target", async () => {
-    expect(await resultsOfFirstRun(0)).toEqual(new Array(10).fill(30));
+    expect(await resultsOfFirstRun(0)).toEqual({ values: new Array(10).fill(30), warning: null });
   });
 
   it("keeps the final results that the target has, and adds the later ones", async () => {
-    expect(await resultsOfFirstRun(3)).toEqual([1, 1, 1, ...new Array(7).fill(30)]);
+    expect(await resultsOfFirstRun(3)).toEqual({
+      values: [1, 1, 1, ...new Array(7).fill(30)],
+      warning: expect.stringContaining("the first run kept"),
+    });
   });
 });

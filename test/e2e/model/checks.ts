@@ -2,7 +2,7 @@
 import type pg from "pg";
 import { type Cluster, Database } from "./database.ts";
 import type { History } from "./history.ts";
-import { AUTOGEN, type Device, type Point, pointKey } from "./model.ts";
+import { AUTOGEN, type Device, Model, type Point, pointKey } from "./model.ts";
 
 export async function checkSql(history: History): Promise<void> {
   history.compare("SQL", await history.database.readSql(), history.model.visible);
@@ -46,7 +46,7 @@ const hasSqlQuery = ({ seed }: History): boolean => seed % 4 >= 2;
 
 /**
  * Creates a continuous query over all days of the default policy. It exists only between steps, so that its results do
- * not depend on timing. Its target remains, with the types of earlier rounds. A window has one point, its maximum.
+ * not depend on timing. Its series remain, with the types of earlier rounds. A window has one point, its maximum.
  */
 export async function createContinuousQuery(history: History): Promise<void> {
   const { database, model, dice } = history;
@@ -65,13 +65,16 @@ export async function createContinuousQuery(history: History): Promise<void> {
 
 /** Call it once the query has run. It drops the query. */
 export async function checkContinuousQuery(history: History, source: Cluster): Promise<void> {
-  const { database, model, results } = history;
+  const { database, model } = history;
   const name = queryNameOf(history);
   if (hasSqlQuery(history)) await history.sql(`DROP CQ ${name}`);
   else await history.influxql(`DROP CONTINUOUS QUERY ${name} ON ${database.name}`);
+  const results = new Model();
   for (const point of model.visible)
     if (point.field === "w" && point.policy === model.defaultPolicy) results.write({ ...point, policy: AUTOGEN });
   history.compare("continuous query", await new Database(source, name).readSql(), results.stored);
+  // The next round's query would keep the results whose source rows have been trimmed or dropped meanwhile.
+  if (results.stored.length > 0) await history.sql(`DELETE FROM root.${name}.** WHERE time <= now() + 1d`);
 }
 
 /** `root.db` is only the policy autogen, so the output of whatever takes that path must name the other policies. */

@@ -28,8 +28,6 @@ export class History {
   readonly exportKind: ExportKind;
   /** Each begins with the first run of its program. */
   readonly copies = new Map<CopyKind, CopyModel>();
-  /** The target of the continuous query, which never deletes points. */
-  readonly results = new Model();
   /** The series for which CREATE TIMESERIES has run. */
   readonly declared = new Set<string>();
   readonly log: string[] = [];

@@ -36,6 +36,9 @@ interface ReadyRun {
 /** A run that waits for an upstream query rechecks after a tenth of its wait so far, but at least this often. */
 const LONGEST_WAIT_MS = 5000;
 
+const KEPT_RESULTS =
+  "the first run kept the target's results in windows whose source rows have expired or were deleted: to replace them, use SELECT INTO";
+
 /** A query that is behind by no more runs executes them in order. */
 const MAX_ORDERED_RUNS = 2;
 
@@ -130,8 +133,10 @@ export class QueryRuns implements JobKind {
     const needsHorizons = rows.start < rows.end && (newFrom > rows.start || mayHaveExpired);
     const horizons = needsHorizons ? await readHorizons(options, reads, assignment.over.signal) : NO_HORIZONS;
     const mayBeFinal = rows.start < earlier(horizons.highest ?? rows.start, newFrom);
-    if (mayBeFinal && assignment.last === undefined)
+    if (mayBeFinal && assignment.last === undefined) {
       newFrom = earlier(newFrom, await this.#endOfResults(assignment, definition, rows));
+      if (newFrom > rows.start) assignment.warn(KEPT_RESULTS);
+    }
     const run = { assignment, border, range, newFrom, horizons, isEarly: isEarly && !repairs.isActive };
     const outcome = await (definition.translated === undefined
       ? computeRun(options, this.#parts, { ...run, definition })
