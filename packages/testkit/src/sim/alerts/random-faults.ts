@@ -20,6 +20,7 @@ const FIELD_PAUSE_MS = 12_000;
 const KINDS: readonly FaultKind[] = [
   "kill",
   "kill",
+  "kill",
   "power loss",
   "power loss of all",
   "clean restart",

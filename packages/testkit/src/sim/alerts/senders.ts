@@ -19,6 +19,7 @@ export const SPARSE_RULE: ThresholdRule = { ...FIELD_RULE, name: "sparse", devic
 
 const TWO_HOURS_MS = 7_200_000;
 const OFFLINE_MS = 12_000;
+const FORGOTTEN_MS = 20_000;
 
 export interface Reading {
   /** The timestamp, by the device's clock. */
@@ -42,6 +43,8 @@ interface Behavior {
   readonly stepMs: number;
   readonly clockErrorMs?: number;
   readonly uploadAt?: (takenMs: number) => number;
+  /** Most readings before this time are hot. */
+  readonly hotUntilMs?: number;
 }
 
 /**
@@ -60,18 +63,25 @@ export function drawSenders(random: SeededRandom, fromMs: number, toMs: number, 
       { stepMs: 4000, clockErrorMs: -random.pick([8000, 20_000, TWO_HOURS_MS]) },
       { stepMs: 2000, uploadAt: (takenMs) => toMs - Math.floor((toMs - takenMs) / batchMs) * batchMs },
       { stepMs: 2000, uploadAt: (takenMs) => Math.min(toMs, takenMs + random.pick([0, 0, 7000, 15_000])) },
+      // Its first readings arrive after later episodes have resolved, so the rule can only report them.
+      {
+        stepMs: 2000,
+        uploadAt: (takenMs) => (takenMs < fromMs + FORGOTTEN_MS ? toMs : takenMs),
+        hotUntilMs: fromMs + FORGOTTEN_MS,
+      },
     ]),
     interrupted: {
       stepMs: 2500,
       uploadAt: (takenMs) => (takenMs > onlineMs - OFFLINE_MS && takenMs < onlineMs ? backlogMs : takenMs),
     },
   };
-  return Object.entries(behaviors).map(([name, { stepMs, clockErrorMs = 0, uploadAt }]) => {
+  return Object.entries(behaviors).map(([name, { stepMs, clockErrorMs = 0, uploadAt, hotUntilMs = 0 }]) => {
+    const hotChance = stepMs > FIELD_RULE.overMs ? 0.5 : 0.2;
     const readings: Reading[] = [];
     for (let takenMs = fromMs + random.below(2000); takenMs <= toMs; takenMs += stepMs)
       readings.push({
         timeMs: takenMs + clockErrorMs,
-        value: random.chance(stepMs > FIELD_RULE.overMs ? 0.5 : 0.2) ? HOT : COLD,
+        value: random.chance(takenMs < hotUntilMs ? 0.7 : hotChance) ? HOT : COLD,
         dueMs: uploadAt?.(takenMs) ?? takenMs,
         sentMs: Number.POSITIVE_INFINITY,
         acknowledgedMs: Number.POSITIVE_INFINITY,
