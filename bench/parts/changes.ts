@@ -6,12 +6,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { nullLogger, PathPattern, utf8Bytes } from "@ringtide/common";
-import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
-import { Engine, encodeCommand, IndexCache } from "@ringtide/engine";
+import { PathPattern } from "@ringtide/common";
+import { Engine, encodeCommand } from "@ringtide/engine";
 import { anyLayoutOf, DataType, NEWEST_ENCODER_VERSION, RowBuilder } from "@ringtide/tsfile";
 import { printColumns } from "../support/figures.ts";
 import { printHeader } from "../support/header.ts";
+import { loneEngineOptions } from "../support/lone-engine.ts";
 
 const { values: flags } = parseArgs({
   options: { devices: { type: "string", default: "1000000" }, pairs: { type: "string", default: "4" } },
@@ -36,23 +36,8 @@ function cpuNs(): number {
 
 const paths = Array.from({ length: DEVICES }, (_, i) => `root.bench.d${i}`);
 const root = await mkdtemp(join(tmpdir(), "bench-changes-"));
-const kv = await openLevelKv(join(root, "kv"));
-const compute = createCompute({ threads: 1 });
-const engine = await Engine.open({
-  group: 16,
-  directory: join(root, "files"),
-  kv,
-  kvPrefix: utf8Bytes("g/"),
-  disk: createDisk(),
-  compute,
-  clock: systemClock,
-  logger: nullLogger,
-  metrics: createMetrics(),
-  indexCache: new IndexCache(64 << 20),
-  slotStrategy: { name: "device-hash", slotCount: 10_000, salt: 2333 },
-  autoCreateSeries: true,
-  maxEntryBytes: 16 * 1024 * 1024,
-});
+const options = await loneEngineOptions(root);
+const engine = await Engine.open(options);
 let index = 0;
 let written = 0;
 
@@ -121,5 +106,5 @@ printColumns([
   lineOf(`${READERS} readers`, medians(withReaders)),
 ]);
 await engine.close();
-await kv.close();
+await options.kv.close();
 await rm(root, { recursive: true });

@@ -2,9 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { nullLogger, utf8Bytes } from "@ringtide/common";
-import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
-import { Engine, encodeCommand, IndexCache } from "@ringtide/engine";
+import { Engine, encodeCommand } from "@ringtide/engine";
 import {
   columnFromValues,
   encodeBlock,
@@ -14,6 +12,7 @@ import {
   timesFromNumbers,
 } from "@ringtide/tsfile";
 import { printHeader } from "../support/header.ts";
+import { loneEngineOptions } from "../support/lone-engine.ts";
 
 /**
  * Measures one replica without a cluster: validating, applying and flushing tablets of 1,000 rows and 10 DOUBLE series,
@@ -136,23 +135,8 @@ async function countAll(engine: Engine): Promise<void> {
 }
 
 const root = await mkdtemp(join(flags.dir ?? tmpdir(), "bench-engine-"));
-const kv = await openLevelKv(join(root, "kv"));
-const engine = await Engine.open({
-  group: 16,
-  directory: join(root, "files"),
-  kv,
-  kvPrefix: utf8Bytes("g/"),
-  disk: createDisk(),
-  compute: createCompute({ threads: 1 }),
-  clock: systemClock,
-  logger: nullLogger,
-  metrics: createMetrics(),
-  indexCache: new IndexCache(64 << 20),
-  slotStrategy: { name: "device-hash", slotCount: 10_000, salt: 2333 },
-  autoCreateSeries: true,
-  maxEntryBytes: 16 * 1024 * 1024,
-  blockRows: Number(flags["block-rows"]),
-});
+const options = await loneEngineOptions(root);
+const engine = await Engine.open({ ...options, blockRows: Number(flags["block-rows"]) });
 const payloads = Array.from({ length: TABLETS }, (_, i) => tablet(i));
 const rowPayloads = Array.from({ length: 50_000 }, (_, i) => row(i));
 let index = 0;
@@ -199,5 +183,5 @@ const figures = {
 console.table(figures);
 if (flags.json) console.log(JSON.stringify({ ...header, engine: figures }));
 await engine.close();
-await kv.close();
+await options.kv.close();
 await rm(root, { recursive: true });
