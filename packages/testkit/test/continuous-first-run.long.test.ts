@@ -11,14 +11,17 @@ describe.each([
   ["a dropped series", "DROP TIMESERIES root.raw.d.v"],
 ])("the first run of a query after %s", (_, removal) => {
   /** Each of the ten minutes has 30 rows, which are written again after the removal. */
-  async function resultsOfFirstRun(storedResults: number): Promise<{ values: readonly number[]; warning: unknown }> {
+  async function resultsOfFirstRun(
+    stored: readonly number[],
+  ): Promise<{ values: readonly number[]; warning: unknown }> {
     const at = await running();
     await at.fill("root.raw.d", START, 300, 2000);
     await at.sql(summing("reader", "raw", "1h"));
     await at.cluster.run(12_000);
     await at.sql(removal);
     await at.fill("root.raw.d", START, 300, 2000);
-    await at.fill("root.sums.d", START, storedResults, MINUTE);
+    for (const [window, value] of stored.entries())
+      await at.sql(`INSERT INTO root.sums.d(time, v) VALUES (${START + window * MINUTE}, ${value})`);
     await at.sql(summing("sums", "raw", "1m", "RESAMPLE FOR 1h"));
     await at.runUntil(EPOCH_MS + 2 * MINUTE);
     const query = (await at.show()).find((one) => one["cq name"] === "sums");
@@ -26,11 +29,15 @@ describe.each([
   }
 
   it("writes all windows of its range into an empty target", async () => {
-    expect(await resultsOfFirstRun(0)).toEqual({ values: new Array(10).fill(30), warning: null });
+    expect(await resultsOfFirstRun([])).toEqual({ values: new Array(10).fill(30), warning: null });
+  });
+
+  it("does not warn if the target's results equal its own", async () => {
+    expect(await resultsOfFirstRun([30, 30, 30])).toEqual({ values: new Array(10).fill(30), warning: null });
   });
 
   it("keeps the final results that the target has, and adds the later ones", async () => {
-    expect(await resultsOfFirstRun(3)).toEqual({
+    expect(await resultsOfFirstRun([1, 1, 1])).toEqual({
       values: [1, 1, 1, ...new Array(7).fill(30)],
       warning: expect.stringContaining("the first run kept"),
     });

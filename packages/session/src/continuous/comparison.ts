@@ -1,6 +1,5 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { encodeRanges } from "@ringtide/engine";
-import { executeQuery } from "@ringtide/query";
 import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { blockWithPoints, type TargetBlock } from "../into/blocks.ts";
@@ -12,7 +11,7 @@ import type { Finality, FinalityOf } from "./finality.ts";
 import { hullOf } from "./pending-changes.ts";
 import type { Protection } from "./protection.ts";
 import type { RunRange } from "./schedule.ts";
-import { type Open, readByDevice, selectOf } from "./source-reads.ts";
+import { openAll, readByDevice, selectOf } from "./source-reads.ts";
 import { targetDevicesOf, type Unit } from "./units.ts";
 
 interface ComparedSlice {
@@ -207,12 +206,4 @@ interface OwnTargets {
 
 function pathOf({ device, measurement }: Target): string {
   return `${device}.${measurement}`;
-}
-
-/** Starts statements that see all series, whoever runs the query. */
-export function openAll(query: WorkingQuery): Open {
-  return (select, forms) =>
-    query.askLeaders((cluster) =>
-      executeQuery(select, cluster, { ...query.options, wildcardTypes: undefined, ...forms }),
-    );
 }

@@ -1,19 +1,15 @@
 import { EARLIEST_CLOCK_MS, RingtideError, supports, TICKS_PER_MS, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
-import { formatTimestamp } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
-import type { Assignment, RunOutcome } from "./assignment.ts";
+import type { Assignment } from "./assignment.ts";
 import type { Upstream } from "./chains.ts";
-import { openAll } from "./comparison.ts";
 import { type Definition, firstNewTime, neededBefore, rangeOfRun, rangeOfRuns } from "./definition.ts";
-import { firstUnexpiredTime, isMovedHorizon, NO_HORIZONS, readHorizons } from "./horizons.ts";
+import { isMovedHorizon } from "./horizons.ts";
 import { Repairs } from "./repairs.ts";
-import { computeRun, type QueryParts, readAsCreator } from "./run.ts";
+import type { QueryParts } from "./run.ts";
 import { type Job, type JobKind, LOOK_EVERY_MS, type Runner } from "./runner.ts";
-import type { RunRange } from "./schedule.ts";
-import { aggregatesOf, selectOf } from "./source-reads.ts";
-import { expiredBefore, longestTtlMs, shortestTtl } from "./source-ttl.ts";
-import { computeTranslatedRun } from "./translated-run.ts";
+import { computeScheduledRun } from "./scheduled-run.ts";
+import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
 import { UpstreamProgress } from "./upstream-progress.ts";
 import { endOfWait } from "./waiting.ts";
 
@@ -35,9 +31,6 @@ interface ReadyRun {
 
 /** A run that waits for an upstream query rechecks after a tenth of its wait so far, but at least this often. */
 const LONGEST_WAIT_MS = 5000;
-
-const KEPT_RESULTS =
-  "the first run kept the target's results in windows whose source rows have expired or were deleted: to replace them, use SELECT INTO";
 
 /** A query that is behind by no more runs executes them in order. */
 const MAX_ORDERED_RUNS = 2;
@@ -89,13 +82,20 @@ export class QueryRuns implements JobKind {
     await assignment.fence();
     const ready = await this.#readyRun(attempt, definition, now);
     if (ready === undefined) return;
-    const { border } = ready;
+    const { border, isEarly } = ready;
     await repairs.beforeRun(border);
     // An earlier try may have written results that this one does not have, and only a repair removes those.
     const isRepeated =
       this.#canRepair(attempt) && (border <= (assignment.fencedAt ?? border) || border === attempt.tried);
     attempt.tried = border;
-    const outcome = await this.#compute(attempt, definition, ready, isRepeated);
+    const outcome = await computeScheduledRun(this.#options, this.#parts, {
+      assignment,
+      definition,
+      border,
+      isRepeated,
+      omitsOverlap: attempt.hasRun && repairs.isActive && !definition.reach.repeatsRuns,
+      isEarly: isEarly && !repairs.isActive,
+    });
     const range = rangeOfRun(definition, border);
     if (isRepeated) repairs.addMissed({ start: later(range.start, firstNewTime(definition, border)), end: range.end });
     attempt.hasRun = repairs.isActive;
@@ -105,55 +105,6 @@ export class QueryRuns implements JobKind {
 
   #canRepair({ repairs }: Attempt): boolean {
     return supports(this.#options.cluster.metaState, "repairedQueries") && repairs.isPossible;
-  }
-
-  async #compute(
-    { assignment, repairs, hasRun }: Attempt,
-    definition: Definition,
-    { border, isEarly }: ReadyRun,
-    isRepeated: boolean,
-  ): Promise<RunOutcome> {
-    const options = this.#options;
-    const { grid, reads, reach, timing } = definition;
-    const whole = rangeOfRun(definition, border);
-    // With DISCARD, the range may have windows that no run has computed.
-    const start = firstNewTime(
-      definition,
-      timing.discards ? definition.schedule.after(assignment.last ?? border - 1n) : border,
-    );
-    const added = { start: later(start, whole.start), end: whole.end };
-    const unexpired = earlier(firstUnexpiredTime(options, definition, assignment.order.created), added.start);
-    const omitsOverlap = hasRun && repairs.isActive && !reach.repeatsRuns;
-    const range = omitsOverlap ? added : { start: later(whole.start, unexpired), end: whole.end };
-    const rows = grid.rowsOf(range);
-    const firstNew = grid.rowsOf(added).start;
-    let newFrom = isRepeated ? rows.end : firstNew;
-    const expired = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
-    const mayHaveExpired = expired !== undefined && expired > firstNew;
-    const needsHorizons = rows.start < rows.end && (newFrom > rows.start || mayHaveExpired);
-    const horizons = needsHorizons ? await readHorizons(options, reads, assignment.over.signal) : NO_HORIZONS;
-    const mayBeFinal = rows.start < earlier(horizons.highest ?? rows.start, newFrom);
-    if (mayBeFinal && assignment.last === undefined) {
-      newFrom = earlier(newFrom, await this.#endOfResults(assignment, definition, rows));
-      if (newFrom > rows.start) assignment.warn(KEPT_RESULTS);
-    }
-    const run = { assignment, border, range, newFrom, horizons, isEarly: isEarly && !repairs.isActive };
-    const outcome = await (definition.translated === undefined
-      ? computeRun(options, this.#parts, { ...run, definition })
-      : computeTranslatedRun(options, this.#parts, { ...run, definition }));
-    if (!mayHaveExpired || firstNew >= earlier(horizons.highest ?? firstNew, rows.end)) return outcome;
-    const since = formatTimestamp(firstNew, options.precision, assignment.order.zone);
-    const note = `the window at ${since} was computed after its start had expired: give the source a longer TTL`;
-    return { ...outcome, warning: outcome.warning === undefined ? note : `${note}; ${outcome.warning}` };
-  }
-
-  /** Returns the time after the last result that the targets have in a range. Only a first run may find none there. */
-  #endOfResults(assignment: Assignment, definition: Definition, rows: RunRange): Promise<bigint> {
-    const read = readAsCreator(this.#options, this.#parts, assignment, definition, undefined);
-    return read(selectOf(definition.reads, rows), async (_, query) => {
-      const lasts = await aggregatesOf(openAll(query), selectOf(definition.writes, rows, "max_time"));
-      return lasts.values().reduce(later, rows.start - 1n) + 1n;
-    });
   }
 
   /** Returns the next run if it is due, and its input is either written upstream or about to expire. */

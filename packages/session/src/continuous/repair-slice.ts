@@ -7,9 +7,9 @@ import { Comparison, type StaleResults } from "./comparison.ts";
 import type { Definition } from "./definition.ts";
 import { type Horizons, readHorizons } from "./horizons.ts";
 import type { Protection } from "./protection.ts";
-import { computeRun, creatorOf, type QueryParts } from "./run.ts";
+import { creatorOf, type QueryParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
-import { computeTranslatedRun } from "./translated-run.ts";
+import { computeAnyRun } from "./translated-run.ts";
 import type { Unit } from "./units.ts";
 
 /** The windows of some units that a repair recomputes in one go. */
@@ -56,6 +56,7 @@ export async function repairSlice(
   const within = units?.flatMap(({ devices }) => devices);
   const run = {
     assignment,
+    definition,
     border,
     range,
     horizons,
@@ -63,9 +64,7 @@ export async function repairSlice(
     isEarly: false,
     repair: { within, comparison },
   };
-  const { warning, omission } = await (definition.translated === undefined
-    ? computeRun(options, parts, { ...run, definition })
-    : computeTranslatedRun(options, parts, { ...run, definition }));
+  const { warning, omission } = await computeAnyRun(options, parts, run);
   const stale = comparison.findStale();
   const unrepaired: [RunRange, string][] = comparison.kept === undefined ? [] : [[comparison.kept, FINAL]];
   if (comparison.spared !== undefined && protection !== undefined)

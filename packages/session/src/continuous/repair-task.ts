@@ -5,7 +5,6 @@ import { MAX_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import { openAll } from "./comparison.ts";
 import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
@@ -14,7 +13,7 @@ import { AFTER_LOSS, type Protection, protectionOfRefresh } from "./protection.t
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
-import { aggregatesOf, selectOf } from "./source-reads.ts";
+import { readOutermostTime } from "./source-reads.ts";
 import { divisionOfTranslated } from "./translated-run.ts";
 import { listUnits, type Unit } from "./units.ts";
 
@@ -259,14 +258,9 @@ export class RepairTask {
     const back = translated === undefined ? 0n : roughTicks(timing.startBefore, this.#options.precision);
     const range = { start: grid.rowsOf({ start: time, end: time }).start - back, end: this.#end };
     const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
-    return await read(selectOf(reads, range), async (_, query) => {
-      let first = this.#end;
-      for (const patterns of [reads, writes])
-        first = (await aggregatesOf(openAll(query), selectOf(patterns, range, "min_time")))
-          .values()
-          .reduce(earlier, first);
-      return first;
-    });
+    const row = await readOutermostTime(read, { reads, patterns: reads }, range, "min_time");
+    const result = await readOutermostTime(read, { reads, patterns: writes }, range, "min_time");
+    return earlier(row ?? this.#end, result ?? this.#end);
   }
 }
 

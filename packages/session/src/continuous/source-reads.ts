@@ -1,7 +1,7 @@
 /* The queries that a repair makes beside the query's own. They select by patterns, so they serve both languages. */
 
 import { parentOf, splitSeries } from "@ringtide/common";
-import { type DialectRules, OWN_RULES, type QueryResult } from "@ringtide/query";
+import { type DialectRules, earlier, executeQuery, later, OWN_RULES, type QueryResult } from "@ringtide/query";
 import { callOf, type Expression, type SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partitions.ts";
@@ -76,7 +76,7 @@ export async function readByDevice(
 }
 
 /** Returns the result of an aggregate for each series that has one, by path. */
-export async function aggregatesOf(open: Open, select: SelectStatement): Promise<ReadonlyMap<string, bigint>> {
+async function aggregatesOf(open: Open, select: SelectStatement): Promise<ReadonlyMap<string, bigint>> {
   const found = new Map<string, bigint>();
   await readByDevice(open, select, (device, { columns }, measurements) => {
     for (const [at, column] of columns.entries()) {
@@ -91,6 +91,22 @@ export function readAggregates(read: Read, select: SelectStatement): Promise<Rea
   return read(select, (open) => aggregatesOf(open, select));
 }
 
+/**
+ * Returns the first or last time in a range at which any series of `patterns` has a point. They may be targets, which the
+ * owner need not be allowed to read, so the query runs with the privileges that `reads` needs.
+ */
+export function readOutermostTime(
+  read: Read,
+  { reads, patterns }: { readonly reads: readonly Pattern[]; readonly patterns: readonly Pattern[] },
+  range: RunRange,
+  aggregate: "min_time" | "max_time",
+): Promise<bigint | undefined> {
+  return read(selectOf(reads, range), async (_, query) => {
+    const times = await aggregatesOf(openAll(query), selectOf(patterns, range, aggregate));
+    return times.size === 0 ? undefined : times.values().reduce(aggregate === "min_time" ? earlier : later);
+  });
+}
+
 /** Lists the series that exist, without reading a point. */
 export async function listSeries(read: Read, patterns: readonly Pattern[]): Promise<readonly string[]> {
   const counts = await readAggregates(read, selectOf(patterns, { end: MIN_TIME + 1n }, "count"));
@@ -99,4 +115,12 @@ export async function listSeries(read: Read, patterns: readonly Pattern[]): Prom
 
 export function deviceOf(series: string): string {
   return splitSeries(series).device;
+}
+
+/** Starts statements that see all series, whoever runs the query. */
+export function openAll(query: WorkingQuery): Open {
+  return (select, forms) =>
+    query.askLeaders((cluster) =>
+      executeQuery(select, cluster, { ...query.options, wildcardTypes: undefined, ...forms }),
+    );
 }

@@ -8,14 +8,26 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { TranslatedRun } from "../translator.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
-import type { TranslatedDefinition } from "./definition.ts";
+import type { Definition, TranslatedDefinition } from "./definition.ts";
 import type { Finality } from "./finality.ts";
-import { earlyRunNote, omissionOf, type Run, type RunParts, sourceReaderOf, writingOf } from "./run.ts";
+import { computeRun, earlyRunNote, omissionOf, type Run, type RunParts, sourceReaderOf, writingOf } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { type Division, tagKeysOf } from "./units.ts";
 
+/** Computes and writes one run of a query in either language. */
+export function computeAnyRun(
+  options: SessionServiceOptions,
+  parts: RunParts,
+  run: Run<Definition>,
+): Promise<RunOutcome> {
+  const { definition } = run;
+  return definition.translated === undefined
+    ? computeRun(options, parts, { ...run, definition })
+    : computeTranslatedRun(options, parts, { ...run, definition });
+}
+
 /** Computes and writes one run of a query in InfluxQL, which is one SELECT INTO for each measurement. */
-export async function computeTranslatedRun(
+async function computeTranslatedRun(
   options: SessionServiceOptions,
   parts: RunParts,
   run: Run<TranslatedDefinition>,
