@@ -201,6 +201,45 @@ it("an alert follows the default, as far as its owner and its readers may", asyn
   for (const name of ["w_hot", "w_quiet", "w_limited", "later"]) await session.execute(`DROP ALERT ${name}`);
 });
 
+it("a tag set with values of a default policy is shown only to its readers, also after another default", async () => {
+  const client = new InfluxClient(source, "t");
+  await client.write("oven,site=early v=95");
+  const owner = await asOwner("t_owner", ["root.t", "root.t/month"]);
+  const reader = await asOwner("t_reader", ["root.t", "root.t/week"]);
+  await session.execute("GRANT USER t_reader PRIVILEGES MONITOR ON root");
+  const rule = "ON root.t.** BY TAGS(site) WHEN max_value(v) > 90 OVER 2s";
+  await owner.execute(`CREATE ALERT t_hot ${rule} EVERY 1s`);
+  await owner.execute(`CREATE ALERT t_slow ${rule} FOR 1h EVERY 1s`);
+  const seenBy = async (as: Session): Promise<string> => {
+    const lists = ["SHOW ALERT HISTORY", "SHOW FIRING ALERTS", "SHOW PENDING ALERTS"];
+    const results = await Promise.all(lists.map(async (sql) => (await as.execute(sql)).toArray()));
+    return results.flatMap((rows) => rows.map(({ values }) => values.join(" "))).join("\n");
+  };
+  const untilSeen = async (lines: readonly string[], ...patterns: RegExp[]): Promise<void> => {
+    const isSeen = async (): Promise<boolean> => {
+      await client.write(lines);
+      const text = await seenBy(session);
+      return patterns.every((pattern) => pattern.test(text));
+    };
+    await expect.poll(isSeen, { interval: 200 }).toBe(true);
+  };
+  await untilSeen(["oven,site=early v=95", "oven,site=kept v=96"], /t_hot site=early/, /t_hot site=kept/);
+  await newDefault(client, "month");
+  const lines = ["oven,site=early v=12.25", "oven,site=late v=97.25"];
+  await untilSeen(lines, /t_hot site=early.*12\.25/, /t_hot site=late/, /t_slow site=late/);
+  expect(await seenBy(owner)).toContain("97.25");
+
+  await newDefault(client, "week");
+  await session.execute("REVOKE READ_TIMESERIES ON root.t/month FROM USER t_owner");
+  for (const as of [reader, owner]) {
+    const text = await seenBy(as);
+    expect(text).not.toMatch(/(12|97)\.25|site=late/);
+    expect(text).toContain("t_hot site=kept");
+  }
+  for (const name of ["t_hot", "t_slow"]) await session.execute(`DROP ALERT ${name}`);
+  expect(await seenBy(reader)).not.toMatch(/(12|97)\.25|site=late/);
+});
+
 it("doctor fails for rules on a former default only if their input has moved", async () => {
   const client = new InfluxClient(source, "f");
   await client.write(["m v=1 1", "rare v=1 1"]);

@@ -10,7 +10,7 @@ const MAX_BYTES = 2 * 1024 * 1024;
 const MAX_FORMER_RULES = 100;
 
 /** The values of `reason` and `delivery` are stored, and are a public interface. */
-export interface EpisodeRecord extends Pick<Episode, "key" | "labels" | "values" | "startsAt"> {
+export interface EpisodeRecord extends Pick<Episode, "key" | "labels" | "values" | "startsAt" | "followedPaths"> {
   readonly end?: Pick<EpisodeEnd, "at" | "values"> & {
     readonly reason: "resolved" | "removed" | "dropped" | "replaced";
   };
@@ -53,7 +53,15 @@ interface Entry {
 export function recordOf(episode: Episode, alert: StoredAlert, delivery: EpisodeRecord["delivery"]): EpisodeRecord {
   const { key, labels, values, startsAt, end, isMuted } = episode;
   const whyMuted = alert.receiver === undefined ? "no receiver" : "paused";
-  const record: EpisodeRecord = { key, labels, values, startsAt, delivery: isMuted ? whyMuted : delivery };
+  const followedPaths = [...new Set([...(episode.followedPaths ?? []), ...(end?.followedPaths ?? [])])];
+  const record: EpisodeRecord = {
+    key,
+    labels,
+    values,
+    startsAt,
+    delivery: isMuted ? whyMuted : delivery,
+    ...(followedPaths.length > 0 && { followedPaths }),
+  };
   if (end === undefined) return record;
   const at = latest(startsAt, end.at);
   return { ...record, end: { at, ...(end.values && { values: end.values }), reason: reasonOf(end, alert) } };

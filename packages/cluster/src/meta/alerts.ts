@@ -2,7 +2,13 @@ import { utf8Bytes } from "@ringtide/common";
 import * as v from "valibot";
 import { FLAG, fields, ifValid, listOf, ofKind, TEXTS, TICKS } from "../base/command-schema.ts";
 import { ALERT_PAUSE, type AlertPause, addEndedPauses, isDuring, isSamePause, pausesOf } from "./alert-pauses.ts";
-import { changedPending, MAX_RULE_INSTANCES, PENDING_CHANGES, type PendingInstance } from "./pending-alerts.ts";
+import {
+  changedPending,
+  FOLLOWED_PATHS,
+  MAX_RULE_INSTANCES,
+  PENDING_CHANGES,
+  type PendingInstance,
+} from "./pending-alerts.ts";
 
 /** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
 export const FAILING_INSTANCE = "\u0001!failing";
@@ -23,6 +29,8 @@ export interface Episode {
   readonly labels: Texts;
   readonly values: Texts;
   readonly startsAt: string;
+  /** See `FOLLOWED_PATHS`. */
+  readonly followedPaths?: readonly string[];
   /** The receiver has accepted the message that the instance is firing. */
   readonly isAnnounced?: true;
   /** Nothing of the episode has been sent, because it is paused or the rule has no receiver. */
@@ -39,6 +47,7 @@ export interface Episode {
 export interface EpisodeEnd {
   readonly at: string;
   readonly values?: Texts;
+  readonly followedPaths?: readonly string[];
   /** The instance or its rule no longer exists. */
   readonly isRemoved?: true;
   /** The rule now has other labels, another receiver or another BY TAGS. */
@@ -77,14 +86,23 @@ const FIRED = fields({
   startsAt: TICKS,
   /** The end of the window that fired, if its points arrived late. A pause that began after it does not apply. */
   lateWindow: v.exactOptional(TICKS),
+  followedPaths: FOLLOWED_PATHS,
 });
 type FiredEpisode = v.InferOutput<typeof FIRED>;
+
+const RESOLVED = fields({
+  key: v.string(),
+  at: TICKS,
+  values: ifValid(TEXTS),
+  isRemoved: FLAG,
+  followedPaths: FOLLOWED_PATHS,
+});
 
 const EVALUATED = ofKind("evaluated", {
   revision: v.number(),
   /** An instance that is already firing only gets the new values. */
   fired: listOf(FIRED, MAX_CHANGED),
-  resolved: listOf(fields({ key: v.string(), at: TICKS, values: ifValid(TEXTS), isRemoved: FLAG }), MAX_CHANGED),
+  resolved: listOf(RESOLVED, MAX_CHANGED),
   /** The time of the run. A failed run has none, because it may be repeated. */
   at: ifValid(TICKS),
   pending: v.exactOptional(PENDING_CHANGES),

@@ -6,6 +6,12 @@ import { fields, listOf, TEXTS, TICKS } from "../base/command-schema.ts";
 /** The limit applies to the pending and to the firing instances of a rule separately. */
 export const MAX_RULE_INSTANCES = 1000;
 
+/**
+ * For a tag set: the paths in default retention policies that the rule read beside its own when it computed the values.
+ * They decide who may see the instance. Requires cluster version 7.
+ */
+export const FOLLOWED_PATHS = v.exactOptional(listOf(v.string()));
+
 /** Times are ticks. */
 const PENDING_INSTANCE = fields({
   /** The device or tag set. */
@@ -17,6 +23,7 @@ const PENDING_INSTANCE = fields({
   startsAt: TICKS,
   /** The earliest time at which the instance can fire. */
   dueAt: TICKS,
+  followedPaths: FOLLOWED_PATHS,
 });
 export type PendingInstance = v.InferOutput<typeof PENDING_INSTANCE>;
 

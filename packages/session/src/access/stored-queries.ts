@@ -70,16 +70,16 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
   }
 
   /**
-   * Returns `mayRead` for an episode or pause by its start and device. An inherited one may be about the paths of a
-   * former ON, and a device may be in a retention policy that the rule no longer follows.
+   * Returns `mayRead` for an instance or pause by its start and its own paths. An inherited one may be about the paths of a
+   * former ON, and its own may be in a retention policy that the rule no longer follows.
    */
-  instanceFilter(session: Session, query: Owned): (start: string, device: string | undefined) => boolean {
+  instanceFilter(session: Session, query: Owned): (start: string, paths: readonly string[]) => boolean {
     if (!this.mayRead(session, query)) return () => false;
     const { formerPaths = [] } = query.order;
     const mayReadFormer = this.#has(session, on("READ_TIMESERIES", formerPaths));
-    const isReadable = (device: string | undefined): boolean =>
-      device?.startsWith("root.") !== true || this.#has(session, on("READ_TIMESERIES", [device]));
-    return (start, device) => (mayReadFormer || !isInherited(query.order, start)) && isReadable(device);
+    const isReadable = (path: string): boolean =>
+      !path.startsWith("root.") || this.#has(session, on("READ_TIMESERIES", [path]));
+    return (start, paths) => (mayReadFormer || !isInherited(query.order, start)) && paths.every(isReadable);
   }
 
   /** Returns a note with the number of queries that the user may not see, if there are any. */

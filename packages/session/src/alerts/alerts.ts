@@ -3,6 +3,7 @@ import {
   firingOf,
   isOwnInstance,
   type NodeStatus,
+  type PendingInstance,
   pausesOfEpisode,
   type ReceiversStatus,
   type StoredRule,
@@ -21,7 +22,7 @@ import {
 import { type Note, plainNote, type ResultSet, warningNote } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import { on, type StatementOf, textsOf } from "../access/needs.ts";
+import { on, type StatementOf } from "../access/needs.ts";
 import { isOwner, type QueryUsage, StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
@@ -35,7 +36,7 @@ import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
 import { showHistory } from "./history.ts";
-import { deviceOfInstance } from "./instances.ts";
+import { pathsOfInstance } from "./instances.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
 import { formerPathsOf, replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
@@ -102,7 +103,6 @@ export class Alerts {
     await requireAgreedMs(this.#options);
     const watching = this.#parts.rules.withDefaultPolicies(rule, principal.name);
     const notes = await checkNewRule(this.#options, this.#parts, watching, session, request);
-    const followed = textsOf(watching.statement.paths.slice(statement.paths.length));
     const statuses = await cluster.clusterStatus();
     const warnings =
       receiver === undefined ? [plainNote(NO_RECEIVER)] : this.#checkReceiver(session, receiver, statuses);
@@ -138,7 +138,7 @@ export class Alerts {
     return {
       affected,
       notes: [
-        ...notesOnFollowed(followed),
+        ...notesOnFollowed(watching.followedPaths),
         ...notes,
         ...(replacement?.notes ?? []),
         ...warnings,
@@ -273,7 +273,7 @@ export class Alerts {
     const mayRead = this.access.instanceFilter(session, rule);
     const pauses = rule.alert.pauses.map((pause, index) =>
       pause.instance === undefined ||
-      mayRead(pause.from, pause.instance.text === pause.instance.key ? pause.instance.key : undefined)
+      mayRead(pause.from, pause.instance.text === pause.instance.key ? [pause.instance.key] : [])
         ? pause
         : { ...pause, instance: { key: "", text: `(hidden ${index + 1})` } },
     );
@@ -293,7 +293,7 @@ export class Alerts {
       const mayRead = this.access.instanceFilter(session, rule);
       for (const episode of episodes) {
         const pauses = pausesOfEpisode(rule.alert, episode);
-        if (mayRead(episode.startsAt, deviceOfInstance(episode))) firing.push({ name, episode, pauses });
+        if (mayRead(episode.startsAt, pathsOfInstance(episode))) firing.push({ name, episode, pauses });
         else if (isOwnInstance(episode.key))
           firing.push({ name, episode: isOwner(session, rule) ? episode : withoutErrorText(episode), pauses });
         else hidden.add(name);
@@ -316,13 +316,17 @@ export class Alerts {
   }
 
   async showPending(session: Session): Promise<ResultSet> {
-    const rules = this.#visibleTo(session).filter(({ alert }) => alert.pending !== undefined);
-    const hidden = new Set(rules.filter((rule) => !this.access.mayRead(session, rule)).map(({ order }) => order.name));
-    const pending = rules
-      .filter(({ order }) => !hidden.has(order.name))
-      .flatMap(({ order: { name }, alert: { pending = [] } }) =>
-        pending.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map((instance) => ({ name, instance })),
-      );
+    const pending: { readonly name: string; readonly instance: PendingInstance }[] = [];
+    const hidden = new Set<string>();
+    for (const rule of this.#visibleTo(session)) {
+      if (rule.alert.pending === undefined) continue;
+      const { name } = rule.order;
+      const mayRead = this.access.instanceFilter(session, rule);
+      for (const instance of rule.alert.pending.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
+        if (mayRead(instance.startsAt, pathsOfInstance(instance))) pending.push({ name, instance });
+        else hidden.add(name);
+      }
+    }
     const rows = showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
     return { ...rows, notes: this.#notesOnInstances(session, hidden) };
   }

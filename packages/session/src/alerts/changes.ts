@@ -24,14 +24,17 @@ export function changesOfRun(verdicts: Verdicts, run: FinishedRun): InstanceChan
   const { firing, budget } = run;
   const at = String(run.at);
   const fired = verdicts.fired
-    .map(({ key, labels, values, lateWindow }): InstanceChanges["fired"][number] => {
-      const episode = { key, labels, values, startsAt: at };
+    .map(({ key, labels, values, lateWindow, followedPaths }): InstanceChanges["fired"][number] => {
+      const episode = { key, labels, values, startsAt: at, ...(followedPaths && { followedPaths }) };
       return lateWindow === undefined ? episode : { ...episode, lateWindow: String(lateWindow) };
     })
     .filter((episode) => budget.take(episode));
   const resolved: InstanceChanges["resolved"][number][] = [
-    // An instance must resolve even if there is no space for its values.
-    ...verdicts.resolved.map(({ key, values }) => ({ key, at, ...(budget.takeBytes(values) && { values }) })),
+    ...verdicts.resolved.map(({ key, values, followedPaths }) => {
+      const fits = budget.takeBytes(values) && (followedPaths === undefined || budget.takeBytes(followedPaths));
+      // An instance must resolve even if there is no space for its values.
+      return fits ? { key, at, values, ...(followedPaths && { followedPaths }) } : { key, at };
+    }),
     ...verdicts.removed.map((key) => ({ key, at, isRemoved: true as const })),
   ];
   const overflow = verdicts.overflow + verdicts.fired.length - fired.length;

@@ -60,6 +60,8 @@ export class Rule {
   readonly statement: CreateAlertStatement;
   /** The paths of ON, and the reference series. */
   readonly readPaths: readonly string[];
+  /** The paths of ON that were added to follow default retention policies. */
+  readonly followedPaths: readonly string[];
   /** Includes `*` if the rule has SILENT(*). */
   readonly measurements: readonly string[];
   /** A device or tag set is an instance if it has one of these measurements. */
@@ -79,9 +81,15 @@ export class Rule {
   readonly #valueNames: Readonly<Record<string, string>>;
 
   /** `sql` is the text that the statement was parsed from. `valueNames` renames aggregates. */
-  constructor(statement: CreateAlertStatement, sql: string, valueNames: Readonly<Record<string, string>> = {}) {
+  constructor(
+    statement: CreateAlertStatement,
+    sql: string,
+    valueNames: Readonly<Record<string, string>> = {},
+    followedPaths: readonly string[] = [],
+  ) {
     const { when, until, tagKeys } = statement;
     this.statement = statement;
+    this.followedPaths = followedPaths;
     this.#sql = sql;
     this.#valueNames = valueNames;
     const series = [when, until].flatMap(seriesIn);
@@ -102,7 +110,13 @@ export class Rule {
 
   /** Returns the rule with other clauses. */
   with(clauses: Partial<CreateAlertStatement>): Rule {
-    return new Rule({ ...this.statement, ...clauses }, this.#sql, this.#valueNames);
+    return new Rule({ ...this.statement, ...clauses }, this.#sql, this.#valueNames, this.followedPaths);
+  }
+
+  /** Returns the rule that also watches these paths in default retention policies. */
+  following(followedPaths: readonly string[]): Rule {
+    const paths = [...this.statement.paths, ...followedPaths.map(pathOf)];
+    return new Rule({ ...this.statement, paths }, this.#sql, this.#valueNames, followedPaths);
   }
 
   /** Returns a query over the window of the run at this time. */

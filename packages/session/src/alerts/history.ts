@@ -17,7 +17,7 @@ import type { StoredQueryAccess } from "../access/stored-queries.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
-import { deviceOfInstance, instanceText, pairsText } from "./instances.ts";
+import { instanceText, pairsText, pathsOfInstance } from "./instances.ts";
 
 const MAX_LISTED = 10;
 
@@ -52,7 +52,7 @@ export async function showHistory(
     }
     const mayRead = access.instanceFilter(session, history);
     for (const episode of history.episodes) {
-      if (mayRead(episode.startsAt, deviceOfInstance(episode)))
+      if (mayRead(episode.startsAt, pathsOfInstance(episode)))
         rows.push({ name, start: BigInt(episode.startsAt), episode });
       else hidden.add(name);
     }

@@ -16,6 +16,8 @@ export interface Instance {
   readonly values: Readonly<Record<string, string>>;
   /** The end of the window, if it was evaluated after its run. */
   readonly lateWindow?: bigint;
+  /** Set for a tag set of a rule that follows a default policy, because its key does not tell where its values are from. */
+  readonly followedPaths?: readonly string[];
 }
 
 export interface VerdictOptions {
@@ -182,7 +184,7 @@ export class VerdictBuilder {
   }
 
   #instance(key: string): Instance {
-    const { aggregates, statement } = this.#rule;
+    const { aggregates, statement, followedPaths } = this.#rule;
     const values: Record<string, string> = {};
     for (const { name, column } of aggregates) {
       const text = textOf(this.#columns[column] as Column, this.#row);
@@ -193,7 +195,7 @@ export class VerdictBuilder {
     if (statement.tagKeys === undefined) return { key, name: key, labels, values };
     const tagValues = valuesOfSet(key);
     const name = statement.tagKeys.map((tag, at) => `${tag}=${tagValues[at] ?? ""}`).join(", ") || "all devices";
-    return { key, name, labels, values };
+    return { key, name, labels, values, ...(followedPaths.length > 0 && { followedPaths }) };
   }
 }
 
@@ -210,8 +212,14 @@ export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): 
   return deviceOfInstance({ key, labels }) ?? (pairsText(labels, "=") || "(no tags)");
 }
 
+/** Returns the paths that an instance may reveal beside those of its rule. */
+export function pathsOfInstance(instance: Pick<Episode, "key" | "labels" | "followedPaths">): readonly string[] {
+  const device = deviceOfInstance(instance);
+  return device === undefined ? (instance.followedPaths ?? []) : [device];
+}
+
 /** Returns undefined for a tag set, and for the rule's own instances. */
-export function deviceOfInstance({ key, labels }: Pick<Episode, "key" | "labels">): string | undefined {
+function deviceOfInstance({ key, labels }: Pick<Episode, "key" | "labels">): string | undefined {
   return labels["device"] === key ? key : undefined;
 }
 

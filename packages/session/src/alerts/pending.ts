@@ -31,7 +31,15 @@ export function applyFor(verdicts: Verdicts, run: PendingRun): PendingOutcome {
   const { at, forTicks, skippedTicks, pending, budget } = run;
   const times = { startsAt: String(at), dueAt: String(at + forTicks) };
   const added = verdicts.fired
-    .map(({ key, labels, values }): PendingInstance => ({ key, labels, values, ...times }))
+    .map(
+      ({ key, labels, values, followedPaths }): PendingInstance => ({
+        key,
+        labels,
+        values,
+        ...times,
+        ...(followedPaths && { followedPaths }),
+      }),
+    )
     .filter((instance) => budget.take(instance));
   // The instances beyond the limits wait together, as one pending instance.
   const untracked = verdicts.overflow + verdicts.fired.length - added.length;

@@ -7,7 +7,7 @@ import { textsOf } from "../access/needs.ts";
 import type { RunTimes } from "../continuous/schedule.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import { upgradedDefinition } from "../stored-texts.ts";
-import { pathOf, Rule } from "./definition.ts";
+import { Rule } from "./definition.ts";
 
 export interface ParsedRule {
   /** An error if this node cannot parse the rule, for example because it lacks the time zone. */
@@ -25,8 +25,8 @@ export class StoredRules {
   readonly #guard: Guard;
   readonly #precision: Precision;
   readonly #parsed = new WeakMap<ContinuousDefinition, ParsedRule>();
-  /** By the rule as it is written. `paths` are those that it follows. */
-  readonly #following = new WeakMap<Rule, { readonly paths: string; readonly rule: Rule }>();
+  /** By the rule as it is written. */
+  readonly #following = new WeakMap<Rule, Rule>();
 
   constructor(cluster: ClusterApi, guard: Guard, precision: Precision) {
     this.#guard = guard;
@@ -45,11 +45,11 @@ export class StoredRules {
     const added = followedPaths(this.#cluster.metaState, this.#guard, user, textsOf(rule.statement.paths));
     if (added.length === 0) return rule;
     let following = this.#following.get(rule);
-    if (following?.paths !== added.join()) {
-      following = { paths: added.join(), rule: rule.with({ paths: [...rule.statement.paths, ...added.map(pathOf)] }) };
+    if (following?.followedPaths.join() !== added.join()) {
+      following = rule.following(added);
       this.#following.set(rule, following);
     }
-    return following.rule;
+    return following;
   }
 
   of(order: ContinuousDefinition): ParsedRule {
