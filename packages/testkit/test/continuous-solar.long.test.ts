@@ -54,7 +54,7 @@ it.each(seeds(amount(1, 10)))(
     deliveries.sort((a, b) => a.atMs - b.atMs);
     const deleteDays = (from: number, to: number) =>
       at.notes(`DELETE FROM root.raw.d.wh WHERE time >= ${START + from * DAY} AND time < ${START + to * DAY}`);
-    while (deliveries.length > 0) {
+    while (deliveries.length > 0 || at.nowMs() < START + 90 * DAY) {
       await at.switchOff(random.between(DAY, 2 * DAY));
       while ((deliveries[0]?.atMs ?? Number.NaN) <= at.nowMs()) await insert(deliveries.shift()?.rows ?? []);
       await at.cluster.run(random.pick([0, 12_000]));

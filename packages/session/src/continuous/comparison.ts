@@ -1,6 +1,14 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { encodeRanges } from "@ringtide/engine";
-import { hasKeyedTargets, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
+import {
+  callsIn,
+  expressionsOf,
+  type FunctionName,
+  hasKeyedTargets,
+  hasPlaceholder,
+  levelsOf,
+  type SelectIntoStatement,
+} from "@ringtide/sql";
 import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { blockWithPoints, type TargetBlock } from "../into/blocks.ts";
 import type { Pattern } from "../into/paths.ts";
@@ -41,6 +49,25 @@ interface StoredSeries {
 const MAX_POINTS = 500_000;
 /** Sums in another order differ by less. */
 const ROUNDING = 1e-9;
+/** A recomputed sum that differs by less is not written: some dozen units in its last place. */
+const LAST_DIGITS = 1e-14;
+/** Their last digits depend on the order of the additions, which changes with flushes and compactions. */
+const SUMMING: ReadonlySet<FunctionName> = new Set<FunctionName>([
+  "sum",
+  "avg",
+  "stddev",
+  "stddev_pop",
+  "stddev_samp",
+  "variance",
+  "var_pop",
+  "var_samp",
+  "corr",
+  "integral",
+  "time_weighted_avg",
+  "increase",
+  "rate",
+  "consumption",
+]);
 
 /** Compares the results of one slice of a repair with the target. InfluxQL has several statements for a slice. */
 export class Comparison {
@@ -80,10 +107,12 @@ export class Comparison {
       const owner = pathOfTarget.get(path) ?? owners(series, path);
       if (owner !== undefined) this.#owned.set(path, { ...series, finality: finalityOf(owner ?? undefined) });
     }
+    const calls = levelsOf(statement.select).flatMap(expressionsOf).flatMap(callsIn);
+    const hasSums = calls.some((call) => SUMMING.has(call.function));
     return blocks.flatMap((block) =>
       blockWithPoints(block, (target) => {
         if (!owns(target)) return () => false;
-        return this.#testOf(target, stored.get(pathOf(target)), finalityOf(target));
+        return this.#testOf(target, stored.get(pathOf(target)), finalityOf(target), hasSums);
       }),
     );
   }
@@ -92,6 +121,7 @@ export class Comparison {
     target: Target,
     stored: StoredSeries | undefined,
     { horizon, replaceableFrom }: Finality,
+    hasSums: boolean,
   ): (time: bigint, value: Value) => boolean {
     const path = pathOf(target);
     const replacesFrom = this.#slice.protection?.replacesFrom(target);
@@ -103,7 +133,7 @@ export class Comparison {
       const known = stored?.values.get(time);
       if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);
       // The target may have another numeric type than the column.
-      if (String(known) === String(value)) return false;
+      if (String(known) === String(value) || (hasSums && isSameSum(known, value))) return false;
       const isFinal = time < (replaceableFrom ?? time);
       if (!isFinal && time >= (replacesFrom ?? time)) return true;
       if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time, isFinal);
@@ -202,6 +232,13 @@ interface OwnTargets {
   readonly owns: (target: Target) => boolean;
   /** Returns the target of a stored series, null if only rows could name it, and undefined if it is none of them. */
   readonly owners: (series: StoredSeries, path: string) => Target | null | undefined;
+}
+
+/** Sums of whole numbers have no rounding errors, so any difference between them is a change. */
+function isSameSum(a: Value, b: Value): boolean {
+  if (typeof a !== "number" || typeof b !== "number" || (Number.isSafeInteger(a) && Number.isSafeInteger(b)))
+    return false;
+  return Math.abs(a - b) < LAST_DIGITS * Math.abs(a);
 }
 
 function pathOf({ device, measurement }: Target): string {

@@ -12,7 +12,7 @@ import type { QueryParts } from "./run.ts";
 import type { BackgroundWork, Runner } from "./runner.ts";
 import type { RunRange } from "./schedule.ts";
 
-/** A node that takes over a query repeats the repairs of about this time. */
+/** How often the position is saved while nothing needs a repair. */
 const SAVE_POSITION_MS = 60_000;
 const REPORTED_MS = 7 * 86_400_000;
 const FIRST_PAUSE_MS = 1000;
@@ -121,6 +121,8 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#queue = this.#pending.take(windowTicksOf(this.#definition, this.#options.precision));
     this.#queuePosition = this.#position;
     if (this.#queue.length === 0) this.#savePosition();
+    // A node that took over would repeat these repairs, and report them if their windows had become final meanwhile.
+    else this.#savedMs = Number.NEGATIVE_INFINITY;
   }
 
   #savePosition(): void {
