@@ -1,3 +1,4 @@
+import { assert } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { EPOCH_MS } from "../src/index.ts";
 import { create, running, summing } from "./support/continuous.ts";
@@ -30,6 +31,47 @@ describe("deleting raw rows by the month changes no result", () => {
       await at.cluster.run(REPAIR_MS);
       expect(await at.values("q")).toEqual(before);
     }
+  });
+});
+
+describe("an old range that is deleted after an earlier point", () => {
+  const day = (number: number) => EPOCH_MS + number * DAY;
+  const days = (from: number, to: number) => `time >= ${day(from)} AND time < ${day(to)}`;
+  const ALL = Array.from({ length: 35 }, () => 4);
+
+  async function resultsAfter(conditions: readonly string[]): Promise<readonly number[]> {
+    const at = await running();
+    await at.fill("root.raw.d", day(0), 4 * 35, 6 * HOUR);
+    await at.sql(summing("q", "raw", "1d"));
+    await at.switchOff(35 * DAY);
+    for (const condition of conditions) {
+      await at.sql(`DELETE FROM root.raw.d.v WHERE ${condition}`);
+      await at.cluster.run(12_000);
+    }
+    return await at.values("q");
+  }
+
+  it.each([
+    ["weeks, newest first", [days(21, 28), days(14, 21), days(7, 14), days(0, 7)]],
+    ["days in any order", [days(3, 4), days(9, 10), days(1, 2), days(20, 21)]],
+    ["a day in another zone", [days(3.25, 4.25)]],
+    [
+      "days of 23 and 25 hours",
+      [`time >= ${day(3)} AND time < ${day(4) - HOUR}`, `time >= ${day(9)} AND time < ${day(10) + HOUR}`],
+    ],
+    ["a day without its ends", [`time > ${day(3)} AND time <= ${day(4) - 60_000}`]],
+    ["two days in one statement", [`(${days(3, 4)}) OR (${days(9, 10)})`]],
+  ])("keeps its results if it has whole days: %s", async (_, conditions) => {
+    expect(await resultsAfter(conditions)).toEqual(ALL);
+  });
+
+  it.each([
+    ["one reading", `time = ${day(3)}`, ALL.with(3, 3)],
+    ["a day and a half", days(3, 4.5), ALL.toSpliced(3, 2, 2)],
+    ["a day of the last week", days(30, 31), ALL.slice(1)],
+    ["a day with a condition on values", `${days(3, 4)} AND v IS NOT NULL`, ALL.slice(1)],
+  ])("corrects its results otherwise: %s", async (_, condition, expected) => {
+    expect(await resultsAfter([condition])).toEqual(expected);
   });
 });
 
@@ -114,4 +156,54 @@ it("a deletion from before a host joined the fleet makes no result of a tag set 
   await at.sql(`DELETE FROM root.raw.** WHERE time >= ${EPOCH_MS + 15_000} AND time < ${EPOCH_MS + 20_000}`);
   await at.cluster.run(REPAIR_MS);
   expect([await at.values("q"), await at.doctor()]).toEqual([[10, 5, 10, 20], []]);
+});
+
+it.each([1, 2, 3])("a trim just after a repair's read %i of the horizons changes no result", async (read) => {
+  const at = await running();
+  await at.fill("root.raw.d", EPOCH_MS, 30);
+  await at.sql(summing("q", "raw", "10s"));
+  await at.runUntil(EPOCH_MS + 45_000);
+  const changes = at.cluster.node(0).node?.cluster.changes;
+  assert(changes !== undefined, "the node runs");
+  const { session } = await at.during(at.cluster.connect());
+  const horizons = changes.horizons.bind(changes);
+  let reads = 0;
+  changes.horizons = async (patterns, how) => {
+    const found = await horizons(patterns, how);
+    if (++reads === read) await session.execute(`DELETE FROM root.raw.d.v WHERE time < ${EPOCH_MS + 25_000}`);
+    return found;
+  };
+  await at.fill("root.raw.d", EPOCH_MS + 15_000, 10);
+  await at.cluster.run(REPAIR_MS);
+  expect(await at.rows("SELECT count(v) FROM root.raw.d")).toEqual(["5"]);
+  expect(await at.values("q")).toEqual([10, 10, 10]);
+});
+
+it.each([
+  ["a sum that differs only in its last digit stays", "sum(v)", 0.30000000000000004, 0.3, 0.30000000000000004],
+  ["a sum of whole numbers is exact", "sum(v)", 2e15, 2e15 + 1, 2e15 + 1],
+  ["a selected value is exact", "max(v)", 0.30000000000000004, 0.3, 0.3],
+])("in a repair, %s", async (_, item, before, after, expected) => {
+  const at = await running();
+  const insert = (value: number) => at.sql(`INSERT INTO root.raw.d(time, v) VALUES (${EPOCH_MS + 5000}, ${value})`);
+  await at.sql("CREATE TIMESERIES root.raw.d.v DOUBLE");
+  await insert(before);
+  await at.sql(create("q", `SELECT ${item} INTO root.q.d(v) FROM root.raw.d GROUP BY time(10s)`));
+  await at.runUntil(EPOCH_MS + 15_000);
+  await insert(after);
+  await at.cluster.run(REPAIR_MS);
+  expect(await at.values("q")).toEqual([expected]);
+});
+
+it("a restart reports no repaired change whose rows were trimmed soon afterward", async () => {
+  const at = await running();
+  await at.fill("root.raw.d", EPOCH_MS, 15, 2000);
+  await at.sql(summing("q", "raw", "10s"));
+  await at.runUntil(EPOCH_MS + 32_000);
+  await at.fill("root.raw.d", EPOCH_MS + 1000, 1);
+  await at.cluster.run(REPAIR_MS);
+  await at.sql(`DELETE FROM root.raw.d.v WHERE time < ${EPOCH_MS + 20_000}`);
+  await at.switchOff(1000);
+  await at.cluster.run(REPAIR_MS);
+  expect([await at.values("q"), await at.doctor()]).toEqual([[6, 5, 5], []]);
 });

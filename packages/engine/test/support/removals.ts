@@ -17,7 +17,7 @@ export async function remove(
   const search = host.engine.changes.searchRemoval({
     command,
     now,
-    longTicks: MAX_TIME,
+    isForAge: () => false,
     visibleFrom: () => visibleFrom,
   });
   await search.match();
