@@ -58,3 +58,36 @@ export function sentence(text: string): string {
   const start = /^(?!nodetool\b|root\b|meta\b)[a-z]+[ ,:]/.test(text) ? text.charAt(0).toUpperCase() : text.charAt(0);
   return `${start}${text.slice(1)}${/[.?!]$/.test(text) ? "" : "."}`;
 }
+
+/** Shorter decimals were sent or typed like this, because a double keeps them. */
+const MIN_NOISY_DIGITS = 15;
+const SHOWN_DIGITS = 10;
+const MIN_SHOWN_DECIMALS = 3;
+
+/** Rounds the numbers in a text that use all digits of a double: `28.800000000000182` becomes `28.8`. */
+export function roundedNumbers(text: string): string {
+  return text.replaceAll(/\b(\d+)\.(\d+)(?:e[+-]\d+)?/g, (number, whole: string, fraction: string) => {
+    if (`${whole}${fraction}`.replace(/^0+/, "").length < MIN_NOISY_DIGITS) return number;
+    const digits = Math.max(SHOWN_DIGITS, whole.length + MIN_SHOWN_DECIMALS);
+    const rounded = digits < MIN_NOISY_DIGITS ? Number(Number(number).toPrecision(digits)) : Number.NaN;
+    return Number.isFinite(rounded) ? String(rounded) : number;
+  });
+}
+
+const BY_LETTERS = new Intl.Collator("en");
+const BY_NUMBERS = new Intl.Collator("en", { numeric: true });
+
+/** Puts `pump2` before `pump10`. */
+export function compareNames(a: string, b: string): number {
+  return BY_NUMBERS.compare(a, b);
+}
+
+/** Sorts by name only if a name such as `pump10` precedes `pump2`, so that the order of a select list usually stays. */
+export function inNaturalOrder<Item>(items: readonly Item[], nameOf: (item: Item) => string): readonly Item[] {
+  const named = items.map((item) => ({ item, name: nameOf(item) }));
+  const isMisordered = named.some(({ name }, at) => {
+    const next = named[at + 1]?.name ?? name;
+    return BY_LETTERS.compare(name, next) < 0 && compareNames(name, next) > 0;
+  });
+  return isMisordered ? named.sort((a, b) => compareNames(a.name, b.name)).map(({ item }) => item) : items;
+}
