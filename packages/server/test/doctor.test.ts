@@ -1,6 +1,6 @@
 import { dataGroup } from "@ringtide/common";
 import { expect, it } from "vitest";
-import { problemsOf } from "../src/operator/doctor.ts";
+import { problemsOf, remarksOf } from "../src/operator/doctor.ts";
 import type { Evidence } from "../src/operator/facts.ts";
 import { GIB, MIB, soundCluster } from "./support/cluster-facts.ts";
 
@@ -230,4 +230,22 @@ it("does not report nodes that are deliberately far apart", () => {
   expect(problemsOf(soundCluster({ 2: settings({ bindHost: "0.0.0.0", hasSecret: true }) }))).toEqual([]);
   expect(problemsOf(soundCluster({}, { nodes: located(["a", "b", "c", "d"]) }))).toEqual([]);
   expect(dataGroup(1, 0)).toBe(first.group);
+});
+
+it("does not report the groups that a split has just created, unless they stay without a leader", () => {
+  const electing = { replicas: { leader: 0, role: "follower", serves: false } } as const;
+  const evidence = soundCluster({ 1: electing, 2: electing, 3: electing }, { groups: [first] });
+  const ofGroup = (forming: readonly number[]) =>
+    problemsOf({ ...evidence, forming }).filter(({ text }) => text.includes("data(1,0)"));
+  expect(ofGroup([first.group])).toEqual([]);
+  expect(ofGroup([]).map(({ problem }) => problem)).toEqual(["no-leader", "under-replicated"]);
+});
+
+it("only notes an added node that does not respond yet, although the meta group wants its vote", () => {
+  const voting = { replicas: { voters: [1, 2, 3] } };
+  const plan = { groups: [first], wantedMetaVoters: [1, 2, 3, 4] };
+  const evidence = soundCluster({ 1: voting, 2: voting, 3: voting, 4: undefined }, plan);
+  expect(problemsOf({ ...evidence, starting: [4] })).toEqual([]);
+  expect(remarksOf({ ...evidence, starting: [4] })).toContainEqual(expect.objectContaining({ remark: "node-joining" }));
+  expect(problemsOf(evidence).map(({ problem }) => problem)).toEqual(["node-down", "under-replicated"]);
 });

@@ -9,6 +9,8 @@ import {
   allGroups,
   bytesOf,
   type ClusterFacts,
+  collectFacts,
+  type EarlierFacts,
   leaderOf,
   replicaOf,
   replicasOf,
@@ -17,7 +19,7 @@ import {
 import { suspectNodes } from "../operator/group-problems.ts";
 import { movesReport } from "../operator/moves.ts";
 import { loadOf, placeOf } from "../operator/reports.ts";
-import type { Serving, Statuses } from "../readiness.ts";
+import type { Serving } from "../readiness.ts";
 
 /** An older sample says too little about whether a replica is stuck now. */
 const MAX_EARLIER_MS = 10_000;
@@ -53,31 +55,37 @@ export class ClusterReports {
    * `doctor` needs two samples to tell a stuck replica from a slow one. The previous report supplies the first. Without
    * one, only the nodes that may have such a problem are asked again, so a silent node is not awaited twice.
    */
-  async #withEarlier(sample: Sample): Promise<{ readonly facts: ClusterFacts; readonly earlier: Statuses }> {
+  async #withEarlier(sample: Sample): Promise<{ readonly facts: ClusterFacts; readonly earlier: EarlierFacts }> {
     const { cluster, clock } = this.#serving;
     const { facts, atMs } = sample;
     const previous = this.#previous;
     this.#previous = sample;
-    if (previous !== undefined && atMs - previous.atMs <= MAX_EARLIER_MS)
-      return { facts, earlier: previous.facts.statuses };
+    if (previous !== undefined && atMs - previous.atMs <= MAX_EARLIER_MS) return { facts, earlier: previous.facts };
     const suspects = suspectNodes(facts);
-    if (suspects.length === 0) return { facts, earlier: new Map() };
+    // The groups that a split has just created elect their leaders within a moment.
+    const mayBeForming =
+      facts.statuses.values().every((status) => status !== undefined) &&
+      facts.groups.some(({ group }) => leaderOf(facts, group) === 0);
+    if (suspects.length === 0 && !mayBeForming) return { facts, earlier: { ...facts, statuses: new Map() } };
     await sleep(clock, Math.max(0, atMs + PAUSE_MS - clock.monotonicMs()));
+    if (mayBeForming) return { facts: await collectFacts(cluster), earlier: facts };
     const statuses = new Map([...facts.statuses, ...(await cluster.clusterStatus(suspects))]);
-    return { facts: { ...facts, statuses }, earlier: facts.statuses };
+    return { facts: { ...facts, statuses }, earlier: facts };
   }
 }
 
-function nodeOf({ peers }: RunningCluster, { statuses, groups }: ClusterFacts, record: NodeRecord): ConsoleNode {
+function nodeOf(
+  { peers }: RunningCluster,
+  { statuses, groups, starting }: ClusterFacts,
+  record: NodeRecord,
+): ConsoleNode {
   const { id, addresses } = record;
   const named = { node: id, address: `${addresses.host}:${addresses.clientPort}` };
   const status = statuses.get(id);
   if (status === undefined) {
+    if (starting?.includes(id)) return { ...named, state: "joining" };
     const silentMs = peers.downtimeMs(id);
     if (silentMs !== undefined) return { ...named, state: "down", silentMs };
-    // A node that has just been admitted is still starting, and was no member for most of this node's uptime.
-    const isNew = !record.isDead && record.maintenanceUntilMs === undefined && record.probation === undefined;
-    if (isNew && !groups.some(({ members }) => members.includes(id))) return { ...named, state: "joining" };
     return { ...named, state: "down", silentMs: peers.silentMs(id), isSilentLonger: true };
   }
   const { version, diskFreeBytes, diskLevel } = status;

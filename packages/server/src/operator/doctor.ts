@@ -1,8 +1,9 @@
+import { plannedCluster } from "@ringtide/cluster";
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
 import { markStarved, type Principal } from "@ringtide/session";
 import { toleranceOf } from "../health/sites.ts";
-import type { Serving, Statuses } from "../readiness.ts";
+import type { Serving } from "../readiness.ts";
 import { alertProblems, alertRemarks } from "./alert-problems.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { certificateProblems, certificateRemarks } from "./certificate-problems.ts";
@@ -11,7 +12,7 @@ import { continuousProblems, continuousRemarks } from "./continuous-problems.ts"
 import { damageProblems } from "./damage-problems.ts";
 import { diskProblems, diskRemarks } from "./disk-problems.ts";
 import { exportProblems } from "./export-problems.ts";
-import { type ClusterFacts, collectFacts, type Evidence } from "./facts.ts";
+import { type ClusterFacts, collectFacts, type EarlierFacts, type Evidence } from "./facts.ts";
 import { forceProblems } from "./force-problems.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
@@ -63,8 +64,9 @@ export async function examine(serving: Serving, principal: Principal): Promise<D
 export async function sampleTwice({
   cluster,
   clock,
-}: Serving): Promise<{ readonly facts: ClusterFacts; readonly earlier: Statuses }> {
-  const earlier = await cluster.clusterStatus();
+}: Serving): Promise<{ readonly facts: ClusterFacts; readonly earlier: EarlierFacts }> {
+  const { groups } = plannedCluster(cluster.metaState);
+  const earlier = { groups, statuses: await cluster.clusterStatus() };
   await sleep(clock, PAUSE_MS);
   return { facts: await collectFacts(cluster), earlier };
 }
@@ -72,13 +74,18 @@ export async function sampleTwice({
 export async function evidenceOf(
   serving: Serving,
   facts: ClusterFacts,
-  earlier: Statuses,
+  earlier: EarlierFacts,
   principal?: Principal,
 ): Promise<Evidence> {
   const { cluster, config, sessions } = serving;
+  const known = new Set(earlier.groups.map(({ group }) => group));
+  const forming = facts.groups.filter(
+    ({ group, members }) => !known.has(group) && members.every((id) => facts.statuses.get(id) !== undefined),
+  );
   return {
     ...facts,
-    earlier,
+    earlier: earlier.statuses,
+    forming: forming.map(({ group }) => group),
     installation: await installationOf(cluster.self, config),
     lastBackup: cluster.metaState.backups.last,
     backupMaxAgeHours: config.backupMaxAgeHours,

@@ -1,5 +1,6 @@
 import {
   type DataGroupPlan,
+  type NodeRecord,
   type PlannedCluster,
   plannedCluster,
   type ReplicaStatus,
@@ -41,6 +42,8 @@ export interface ClusterFacts extends PlannedCluster {
   /** Undefined while all nodes vote in the meta group. */
   readonly wantedMetaVoters?: readonly NodeId[] | undefined;
   readonly notices: readonly NodeNotice[];
+  /** The nodes that have just been added, and do not report their status yet. */
+  readonly starting?: readonly NodeId[];
   /** The change feeds of sync targets. */
   readonly copies: readonly ChangeFeed[];
   /** The source clusters that sync their rows to this one. */
@@ -59,6 +62,9 @@ export interface Sample {
   /** When the nodes were asked, on the monotonic clock. */
   readonly atMs: number;
 }
+
+/** What `doctor` compares the facts with. */
+export type EarlierFacts = Pick<ClusterFacts, "statuses" | "groups">;
 
 /** A token that has an expiry, which may be far ahead or past. */
 export interface ExpiringToken {
@@ -83,6 +89,8 @@ export interface Evidence extends ClusterFacts {
   readonly expiringTokens?: readonly ExpiringToken[];
   /** The statuses from at least one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;
+  /** The groups that a split has created since then, on nodes that all respond. They may still be electing a leader. */
+  readonly forming?: readonly GroupNumber[];
   readonly continuousQueries?: readonly ContinuousState[];
   readonly alerts?: readonly AlertState[];
   readonly policies?: PolicyMap;
@@ -110,6 +118,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     statuses,
     wantedMetaVoters: wantedMetaVoters(cluster, statuses),
     notices: nodeNotices(cluster, statuses),
+    starting: plan.nodes.filter((node) => !statuses.get(node.id) && isStarting(cluster, node)).map(({ id }) => id),
     // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
     exports: exports.tasks,
@@ -120,6 +129,17 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     sources: Array.from(sources.values()),
     precision: cluster.record.precision,
   };
+}
+
+/** After this time, an added node that has not sent its first heartbeat counts as down. */
+const START_MS = 30_000;
+
+/** A node becomes a member before it opens its ports, and sends heartbeats before it answers calls. */
+function isStarting({ metaState, peers }: RunningCluster, node: NodeRecord): boolean {
+  const { id, isDead, isLeaving, isLost, maintenanceUntilMs, probation } = node;
+  if (isDead || isLeaving || isLost || maintenanceUntilMs !== undefined || probation !== undefined) return false;
+  if (metaState.table.groups.some(({ members }) => members.includes(id))) return false;
+  return peers.downtimeMs(id) === undefined ? peers.silentMs(id) < START_MS : peers.sendsHeartbeats(id);
 }
 
 export function replicaOf({ statuses }: Pick<ClusterFacts, "statuses">, group: GroupNumber, node: NodeId) {

@@ -34,8 +34,12 @@ function restingGroups(evidence: Evidence): readonly Group[] {
   return groups.filter(({ group, wanted }) => wanted === undefined && !due.some((one) => one.group === group));
 }
 
+export function lacksLeader(evidence: Evidence, group: GroupNumber): boolean {
+  return leaderOf(evidence, group) === 0 && evidence.forming?.includes(group) !== true;
+}
+
 function leaderProblems(evidence: Evidence, group: Group): readonly Problem[] {
-  if (leaderOf(evidence, group.group) !== 0 || lacksMajority(evidence, group)) return [];
+  if (!lacksLeader(evidence, group.group) || lacksMajority(evidence, group)) return [];
   return [
     {
       problem: "no-leader",
@@ -72,7 +76,7 @@ const NAMED_GROUPS = 5;
 /** Reports all groups without a majority as one problem, since starting the same nodes helps them all. */
 export function majorityProblems(evidence: Evidence): readonly Problem[] {
   const all = allGroups(evidence);
-  const groups = all.filter((group) => leaderOf(evidence, group.group) === 0 && lacksMajority(evidence, group));
+  const groups = all.filter((group) => lacksLeader(evidence, group.group) && lacksMajority(evidence, group));
   if (groups.length === 0) return [];
   const absentIds = new Set(groups.flatMap((group) => absentIn(evidence, group)));
   const absent = evidence.nodes.filter(({ id, isLost }) => absentIds.has(id) && isLost !== true);

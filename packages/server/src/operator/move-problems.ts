@@ -2,8 +2,8 @@ import { duePlacements } from "@ringtide/cluster";
 import { groupName, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
-import { type Evidence, leaderOf, replicaOf } from "./facts.ts";
-import { LONG_IDLE_MS } from "./group-problems.ts";
+import { type Evidence, replicaOf } from "./facts.ts";
+import { LONG_IDLE_MS, lacksLeader } from "./group-problems.ts";
 
 /** Finds problems with replica moves and node removals. */
 export function moveProblems(evidence: Evidence): readonly Problem[] {
@@ -43,9 +43,9 @@ function stuckMoves(evidence: Evidence): readonly Problem[] {
 
 function whyStuck(evidence: Evidence, group: number, node: NodeId): string | undefined {
   const status = evidence.statuses.get(node);
-  if (status === undefined) return "the node is down";
+  if (status === undefined) return evidence.starting?.includes(node) ? undefined : "the node is down";
   if (status.diskLevel > 0) return "its disk is nearly full";
-  if (leaderOf(evidence, group) === 0) return "the group has no leader";
+  if (lacksLeader(evidence, group)) return "the group has no leader";
   const replica = replicaOf(evidence, group, node);
   if ((replica?.stopped ?? "") !== "") return "its replica has stopped";
   const { idleMs = 0, from = 0 } = replica?.incoming ?? {};

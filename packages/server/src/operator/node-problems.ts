@@ -11,10 +11,10 @@ import type { Evidence } from "./facts.ts";
 type Check = (status: NodeStatus, node: NodeRecord, evidence: Evidence) => Problem | undefined;
 
 export function nodeProblems(evidence: Evidence): readonly Problem[] {
-  const { nodes, statuses } = evidence;
+  const { nodes, statuses, starting = [] } = evidence;
   // A node that joined while the statuses were collected has not been asked.
   const ofNodes = nodes
-    .filter(({ id, isLost }) => isLost !== true && statuses.has(id))
+    .filter(({ id, isLost }) => isLost !== true && statuses.has(id) && !starting.includes(id))
     .flatMap((node) => {
       const status = statuses.get(node.id);
       if (status === undefined)
@@ -64,8 +64,14 @@ export function noticeRemarks({ notices }: Evidence): readonly Remark[] {
 }
 
 /** A slow network is only a note, because a node in a distant site looks the same. */
-export function nodeRemarks({ statuses }: Evidence): readonly Remark[] {
+export function nodeRemarks({ statuses, starting = [] }: Evidence): readonly Remark[] {
   return Array.from(statuses).flatMap(([id, status]) => {
+    if (starting.includes(id))
+      return {
+        remark: "node-joining",
+        text: `node ${id} has been added, and does not respond yet`,
+        advice: "it holds no data so far. If this takes more than a few seconds, check its log",
+      };
     if (status?.slow?.cause !== "network") return [];
     return {
       remark: "node-slow",

@@ -17,7 +17,7 @@ const MAX_LISTED = 4;
 
 export async function pendingReport(serving: Serving): Promise<PendingReport> {
   const { facts, earlier } = await sampleTwice(serving);
-  const groups = replicationOf({ ...facts, earlier });
+  const groups = replicationOf({ ...facts, earlier: earlier.statuses });
   const underReplicated = underReplicatedText(groups);
   const placement = [
     ...(isSplitDue(serving) ? ["the groups will split for the new nodes"] : []),

@@ -1,4 +1,5 @@
-import { counted, groupName, listed } from "@ringtide/common";
+import { votingMembers } from "@ringtide/cluster";
+import { counted, groupName, listed, META_GROUP } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
 import { type GroupReplication, missingReplicas, replicationOf } from "../health/replication.ts";
 import { nodetool } from "./commands.ts";
@@ -9,7 +10,7 @@ const MAX_LISTED = 4;
 
 /** Reports all under-replicated groups as one problem, because they usually have the same cause. */
 export function replicationProblems(evidence: Evidence): readonly Problem[] {
-  const text = underReplicatedText(replicationOf(evidence));
+  const text = underReplicatedText(replicationOf(evidence).filter((group) => !isGrowing(evidence, group)));
   if (text === undefined) return [];
   return [
     {
@@ -20,6 +21,18 @@ export function replicationProblems(evidence: Evidence): readonly Problem[] {
       commands: [nodetool(evidence, "wait"), nodetool(evidence, "moves")],
     },
   ];
+}
+
+/** True for a group that a split has just created, and for a meta group that lacks only the votes of added nodes. */
+function isGrowing(evidence: Evidence, { group, upToDate }: GroupReplication): boolean {
+  const { forming = [], starting = [], wantedMetaVoters = [], statuses, groups } = evidence;
+  if (group !== META_GROUP) return forming.includes(group);
+  const voters = votingMembers(statuses, { group, members: wantedMetaVoters });
+  const isJoining = (id: number): boolean =>
+    !voters.includes(id) &&
+    (statuses.get(id) !== undefined || starting.includes(id)) &&
+    !groups.some(({ members }) => members.includes(id));
+  return wantedMetaVoters.some(isJoining) && wantedMetaVoters.every((id) => upToDate.includes(id) || isJoining(id));
 }
 
 /** Describes the groups with fewer up-to-date replicas than configured, or returns undefined if there are none. */
