@@ -219,6 +219,8 @@ export interface SyncReport {
     readonly centre: string;
     readonly code: string;
     readonly text: string;
+    /** When the sync client last reported it. It stays if the sync client is killed. */
+    readonly atMs?: number;
   }[];
   readonly sources: readonly SourceReport[];
 }

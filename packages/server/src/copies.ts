@@ -50,7 +50,8 @@ export async function answerCopy(serving: Serving, json: string): Promise<object
       return { changed: await cluster.rangeLinks.unlink({ group: command.group, copy: command.centre }) };
     case "tell": {
       const { centre, code, text = "" } = command;
-      cluster.syncClientErrors.tell(centre, code === undefined ? undefined : { code, text });
+      const atMs = Math.floor(cluster.time.nowMs);
+      cluster.syncClientErrors.tell(centre, code === undefined ? undefined : { code, text, atMs });
       return { changed: true };
     }
   }

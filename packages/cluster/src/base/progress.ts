@@ -70,6 +70,8 @@ const PROGRESS = fields({
     }),
   ),
   error: ifValid(SHORT_TEXT),
+  /** When `error` was recorded. Requires `repairedQueries`. */
+  errorAt: ifValid(TICKS),
   /** The series that a recent run has skipped. The first run after `until` clears it. Requires cluster version 5. */
   omission: ifValid(
     fields({

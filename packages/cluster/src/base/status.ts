@@ -234,6 +234,8 @@ export interface SyncClientError {
   readonly centre: string;
   readonly code: string;
   readonly text: string;
+  /** When the sync client last reported it, by the cluster's time. Release 0.6.0 omits it. */
+  readonly atMs?: number;
 }
 
 /** The export processes that have contacted a node, and how long ago. */

@@ -107,7 +107,7 @@ export class Assignment {
       last: String(border),
       next: String(schedule.after(border)),
       ...(output !== undefined && { output: { ...output, emptyRuns } }),
-      ...(warning !== undefined && { error: shortened(warning) }),
+      ...(warning !== undefined && this.#errorOf(warning)),
       ...(reported !== undefined && { omission: { ...reported, text: shortened(reported.text) } }),
     });
   }
@@ -120,7 +120,7 @@ export class Assignment {
       ...this.#progress,
       next: String(border),
       skipped: this.#progress.skipped + runs,
-      ...(reason !== undefined && { error: `skipped ${counted(runs, "run")}, because ${reason}` }),
+      ...(reason !== undefined && this.#errorOf(`skipped ${counted(runs, "run")}, because ${reason}`)),
     });
   }
 
@@ -148,13 +148,13 @@ export class Assignment {
   }
 
   warn(text: string): void {
-    this.update({ error: shortened(text) });
+    this.update(this.#errorOf(text));
   }
 
   /** Records results that may be wrong, for `doctor` to report until a time. */
   unrepaired(text: string, { start, end }: RunRange, until: bigint): void {
     const unrepaired = { text: shortened(text), from: String(start), to: String(end), until: String(until) };
-    this.update({ unrepaired, error: unrepaired.text });
+    this.update({ unrepaired, ...this.#errorOf(text) });
   }
 
   repairFailed(text: string): void {
@@ -216,8 +216,15 @@ export class Assignment {
     const trouble = isLasting(error) ? "lasting" : "passing";
     if (this.#failure?.code === code && (trouble === "passing" || this.#failure.message === message)) return false;
     this.#failure = error;
-    this.#note({ ...this.#progress, error: shortened(`${code}: ${message}`), trouble });
+    this.#note({ ...this.#progress, ...this.#errorOf(`${code}: ${message}`), trouble });
     return true;
+  }
+
+  /** An error stays in the progress after a recovery, so it needs its time. */
+  #errorOf(text: string): Pick<ContinuousProgress, "error" | "errorAt"> {
+    const { metaState, time } = this.#cluster;
+    const error = shortened(text);
+    return supports(metaState, "repairedQueries") ? { error, errorAt: String(time.nowTicks()) } : { error };
   }
 
   #note(progress: ContinuousProgress): void {

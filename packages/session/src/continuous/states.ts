@@ -34,6 +34,8 @@ export interface ContinuousState {
   readonly isLate: boolean;
   readonly skipped: number;
   readonly error: string | undefined;
+  /** When a run last recorded an error. Unknown for those of earlier releases. */
+  readonly errorAt?: bigint;
   /** Describes the series that a recent run has skipped. */
   readonly omission: ContinuousProgress["omission"];
   readonly output: ContinuousProgress["output"];
@@ -93,6 +95,7 @@ export async function statesOf(
       inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),
       skipped: progress.skipped,
+      ...(progress.errorAt !== undefined && !query.isOrphan && { errorAt: BigInt(progress.errorAt) }),
       error: query.isOrphan
         ? `its creator ${user} was dropped: give the query to another user with REASSIGN OWNED, or drop it`
         : [...errors].join("; ") || undefined,
