@@ -11,11 +11,18 @@ export interface ProtocolStatus {
   readonly adjusted: readonly ProtocolEvents[];
 }
 
+/** What a rejection counts, unless it is of a whole request. */
+export type RejectedUnit = "points" | "unreadable";
+
 /** The rejections or adjustments that have the same reason. */
 export interface ProtocolEvents {
   /** An error code, or the name of an adjustment such as `timeTruncated`. */
   readonly reason: string;
   readonly count: number;
+  /** How many of these rejections are single points. */
+  readonly points?: number;
+  /** How many are lines, messages or parts of messages that could not be read as points. The rest are whole requests. */
+  readonly unreadable?: number;
   /** Describes the last one. It quotes a client's text: at most 300 characters, without control characters. */
   readonly example: string;
   /** The time since the last one. */

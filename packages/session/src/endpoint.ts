@@ -1,5 +1,6 @@
 import type { ClusterApi } from "@ringtide/cluster";
 import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random, ThreadPool } from "@ringtide/common";
+import type { RejectedUnit } from "@ringtide/proto";
 import type { FallbackProtocol, OpenEndpointPort } from "@ringtide/rpc";
 import type { Principal } from "./access/principal.ts";
 import type { SessionService } from "./service.ts";
@@ -105,7 +106,14 @@ export interface TopicCount {
 /** Counts what each protocol wrote, refused and adjusted. Call it once per batch and reason, never per point. */
 export interface ProtocolCounts {
   written(protocol: Protocol, points: number): void;
-  /** Counts lines, messages, fields or whole requests. `example` says what was wrong with one of them. */
-  refused(protocol: Protocol, code: ErrorCode, count: number, example: string, topics?: readonly TopicCount[]): void;
+  /** Counts whole requests, unless there is a `unit`. `example` says what was wrong with one of them. */
+  refused(
+    protocol: Protocol,
+    code: ErrorCode,
+    count: number,
+    example: string,
+    topics?: readonly TopicCount[],
+    unit?: RejectedUnit,
+  ): void;
   adjusted(protocol: Protocol, how: Adjustment, count: number, example: string, topics?: readonly TopicCount[]): void;
 }

@@ -272,8 +272,11 @@ export class BodyWrite {
     this.#batch = new ParsedRows();
     this.#collisions = [];
     this.#refusals = [];
-    for (const [code, all] of Map.groupBy(unparsed, (refusal) => refusal.code))
-      host.protocols.refused("line", code, all.length, describe(all[0] as LineRefusal));
+    for (const [unit, ofUnit] of Map.groupBy(unparsed, unitOf))
+      for (const [code, all] of Map.groupBy(ofUnit, (refusal) => refusal.code)) {
+        const count = all.reduce((sum, { points = 1 }) => sum + points, 0);
+        host.protocols.refused("line", code, count, describe(all[0] as LineRefusal), [], unit);
+      }
     this.#writing = this.#writing.then(() => this.#write(batch, unparsed, collisions));
     // The next wait gets the error. There is none if the body fails first, and then the client gets that error.
     this.#writing.catch(() => undefined);
@@ -305,4 +308,9 @@ export class BodyWrite {
     if (overwritten > 0) host.protocols.adjusted("line", "timeCollided", overwritten, example);
     this.#report.add(points, losses);
   }
+}
+
+/** A refusal without a text is about one value. The points of a line are unknown unless its fields were read. */
+function unitOf({ text, points }: LineRefusal): "points" | "unreadable" {
+  return text === undefined || points !== undefined ? "points" : "unreadable";
 }

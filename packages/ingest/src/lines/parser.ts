@@ -30,6 +30,8 @@ export interface LineRefusal extends Refusal {
   readonly text?: string;
 }
 
+type LineReason = Reason & Pick<Refusal, "points">;
+
 export interface ParserOptions {
   /** The path of the database, such as `root.telegraf`. */
   readonly database: string;
@@ -79,7 +81,7 @@ export class LineParser {
   #end = 0;
   #isLast = false;
   /** Why the current line is BAD. */
-  #reason = malformed("");
+  #reason: LineReason = malformed("");
   /** What `#scanName` or `#fields` has found. */
   #found: Name | undefined;
   #fieldCount = 0;
@@ -165,7 +167,8 @@ export class LineParser {
     if (lineEnd - from > MAX_LINE_BYTES) return this.#fail(LINE_TOO_LONG);
     const hasTime = timeEnd > timeStart;
     const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
-    if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
+    if (time === undefined && hasTime)
+      return this.#fail({ ...timeOutOfRange(this.#options.unit), points: this.#fieldCount });
     const { replaceTime } = this.#options;
     const stored =
       hasTime && time !== undefined && replaceTime !== undefined
@@ -344,7 +347,7 @@ export class LineParser {
     batch.keepValues(kept);
   }
 
-  #fail(reason: Reason): number {
+  #fail(reason: LineReason): number {
     this.#reason = reason;
     return BAD;
   }
@@ -356,11 +359,11 @@ export class LineParser {
     if (next === INCOMPLETE) return next;
     const origin = this.#origin ?? this.line;
     const { refuse } = this.#options;
-    const { code, message } =
+    const { code, message, points }: LineReason =
       next - from > MAX_LINE_BYTES + 1 ? LINE_TOO_LONG : result === BAD ? this.#reason : UNFINISHED;
     const isCut = next - 1 - from > SHOWN_BYTES;
     const text = textOf(bytes, from, isCut ? from + SHOWN_BYTES : next - 1).trim();
-    refuse({ origin, code, message, text: isCut ? `${text}...` : text });
+    refuse({ origin, code, message, text: isCut ? `${text}...` : text, ...(points !== undefined && { points }) });
     this.#values.sawLineBreak = true;
     return next;
   }

@@ -197,7 +197,7 @@ export class Gathering implements Messages {
 
   /** Reports the counts since the last call, once for each reason. */
   report(counts: ProtocolCounts): void {
-    this.refusals.report((...events) => counts.refused("mqtt", ...events));
+    this.refusals.report((...events) => counts.refused("mqtt", ...events, "unreadable"));
     this.adjustments.report((...events) => counts.adjusted("mqtt", ...events));
     this.refusals = new EventCounts();
     this.adjustments = new EventCounts();

@@ -185,7 +185,8 @@ export class BatchWrite {
       const device = batch.devices[row] as string;
       const problem = timeProblem(batch, row, config);
       if (problem !== undefined) {
-        this.#refusals.push({ origin: batch.origins[row] as number, ...problem });
+        const points = (batch.layouts[row] as Layout).types.length;
+        this.#refusals.push({ origin: batch.origins[row] as number, points, ...problem });
         continue;
       }
       const values = devices.get(device) ?? new DeviceValues(batch, device);

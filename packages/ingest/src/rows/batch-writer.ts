@@ -43,8 +43,9 @@ export class BatchWriter {
       if (rows > 0) host.calls.inserted(sinceMs, rows);
       host.protocols.written(this.#protocol, points);
       const refused = new EventCounts<ErrorCode>();
-      for (const { code, message, origin } of refusals) refused.add(code, 1, message, batch.messages?.topicOf(origin));
-      refused.report((...events) => host.protocols.refused(this.#protocol, ...events));
+      for (const { code, message, origin, points = 1 } of refusals)
+        refused.add(code, points, message, batch.messages?.topicOf(origin));
+      refused.report((...events) => host.protocols.refused(this.#protocol, ...events, "points"));
       adjustments.report((...events) => host.protocols.adjusted(this.#protocol, ...events));
       if (expired !== undefined) {
         const note = caller.node.sessions.expiredNote(write.session, expired);

@@ -28,6 +28,8 @@ export interface Reason {
 export interface Refusal extends Reason {
   /** The number of its line or message. */
   readonly origin: number;
+  /** Set if it is about a whole row, and not about one value. */
+  readonly points?: number;
 }
 
 /** The type in which a field's values are sent, or the reason to send none. */

@@ -134,7 +134,8 @@ function write(
     const outcome: Outcome = { rows: 0, points: 0, expired: undefined };
     const rejected = await act(numbered, outcome).finally(() => protocols.written("rest", outcome.points));
     calls.inserted(sinceMs, outcome.rows);
-    for (const [code, { count, example }] of rejected.byCode) protocols.refused("rest", code, count, example);
+    for (const [code, { count, example }] of rejected.byCode)
+      protocols.refused("rest", code, count, example, [], "points");
     const notes = outcome.expired ? [node.sessions.expiredNote(numbered.session, outcome.expired)] : [];
     for (const note of notes) protocols.adjusted("rest", "expired", outcome.expired?.rows ?? 0, note);
     const error = rejected.error(outcome.points);

@@ -7,7 +7,7 @@ import {
   type RingtideError,
   withoutTokens,
 } from "@ringtide/common";
-import type { ProtocolEvents, ProtocolStatus, TopicEvents } from "@ringtide/proto";
+import type { ProtocolEvents, ProtocolStatus, RejectedUnit, TopicEvents } from "@ringtide/proto";
 import type { Adjustment, Protocol, ProtocolCounts, ShedReason, TopicCount, WriteProtocol } from "@ringtide/session";
 
 const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt"];
@@ -31,6 +31,7 @@ export interface PortCounts {
 
 interface Events {
   count: number;
+  readonly units: Partial<Record<RejectedUnit, number>>;
   example: string;
   lastMs: number;
   /** The most recent topic comes last. */
@@ -98,9 +99,11 @@ export class ProtocolCounters implements ProtocolCounts {
     count: number,
     example: string,
     topics: readonly TopicCount[] = [],
+    unit?: RejectedUnit,
   ): void {
     if (count === 0) return;
-    this.#addRefused(protocol, code, count, example, topics);
+    const { units } = this.#addRefused(protocol, code, count, example, topics);
+    if (unit !== undefined) units[unit] = (units[unit] ?? 0) + count;
     this.#refused.add(count, { protocol, code });
   }
 
@@ -145,9 +148,10 @@ export class ProtocolCounters implements ProtocolCounts {
   get status(): readonly ProtocolStatus[] {
     const nowMs = this.#clock.monotonicMs();
     const listOf = (events: ReadonlyMap<string, Events>): ProtocolEvents[] =>
-      Array.from(events, ([reason, { count, example, lastMs, topics }]) => ({
+      Array.from(events, ([reason, { count, units, example, lastMs, topics }]) => ({
         reason,
         count,
+        ...units,
         example,
         agoMs: Math.round(nowMs - lastMs),
         ...(topics.size > 0 && { topics: topicsOf(topics, nowMs) }),
@@ -173,10 +177,10 @@ export class ProtocolCounters implements ProtocolCounts {
     count: number,
     example: string,
     topics: readonly TopicCount[] = [],
-  ): void {
+  ): Events {
     // A client that confuses its settings sends the password as the user name. The audit log has the name.
     const shown = code === "UNAUTHENTICATED" ? "the user name or password is missing or wrong" : example;
-    this.#add(this.#tallyOf(protocol).refused, code, count, shown, topics);
+    return this.#add(this.#tallyOf(protocol).refused, code, count, shown, topics);
   }
 
   #tallyOf(protocol: Protocol | ClientPort): Tally {
@@ -194,7 +198,7 @@ export class ProtocolCounters implements ProtocolCounts {
     count: number,
     example: string,
     topics: readonly TopicCount[] = [],
-  ): void {
+  ): Events {
     const lastMs = this.#clock.monotonicMs();
     const earlier = events.get(reason);
     const known: Events["topics"] = earlier?.topics ?? new Map();
@@ -207,7 +211,10 @@ export class ProtocolCounters implements ProtocolCounts {
       known.set(topic, { topic, count: total, lastMs, ...(settings && { settings }) });
     }
     for (const topic of known.keys()) if (known.size > MAX_TOPICS) known.delete(topic);
-    events.set(reason, { count: (earlier?.count ?? 0) + count, example: safeExample(example), lastMs, topics: known });
+    const units = earlier?.units ?? {};
+    const sum = { count: (earlier?.count ?? 0) + count, units, example: safeExample(example), lastMs, topics: known };
+    events.set(reason, sum);
+    return sum;
   }
 }
 

@@ -42,13 +42,24 @@ function totalsOf(
   const all = ofNodes.flatMap((counts) => counts[kind].map((events) => ({ ...events, node: counts.node })));
   const totals = new Map<string, AdvisedEvents>();
   for (const events of all.sort((a, b) => a.agoMs - b.agoMs)) {
-    const last = totals.get(events.reason) ?? { ...events, count: 0, advice: adviceFor(events) };
-    totals.set(events.reason, { ...last, count: last.count + events.count });
+    const last = totals.get(events.reason);
+    totals.set(events.reason, last === undefined ? { ...events, advice: adviceFor(events) } : added(last, events));
   }
   return Array.from(totals.values(), (total) => {
     const topics = topicTotals(all.flatMap((events) => (events.reason === total.reason ? (events.topics ?? []) : [])));
     return topics.length === 0 ? total : { ...total, topics };
   });
+}
+
+function added(total: AdvisedEvents, more: ProtocolEvents): AdvisedEvents {
+  const points = (total.points ?? 0) + (more.points ?? 0);
+  const unreadable = (total.unreadable ?? 0) + (more.unreadable ?? 0);
+  return {
+    ...total,
+    count: total.count + more.count,
+    ...(points > 0 && { points }),
+    ...(unreadable > 0 && { unreadable }),
+  };
 }
 
 function topicTotals(all: readonly TopicEvents[]): readonly TopicEvents[] {
