@@ -156,6 +156,7 @@ export const ERRORS = {
     411,
     "Dropping the user would stop alerts, continuous queries or subscriptions. Run REASSIGN OWNED, or drop them first.",
   ),
+  ALERT_CONFLICT: wrongData(2027, 300, "The alert was changed after it was opened. Nothing was overwritten."),
   SUBSCRIPTION_EXISTS: wrongData(2080, 300, "The subscription already exists."),
   SUBSCRIPTION_NOT_FOUND: wrongData(2081, 300, "The subscription does not exist."),
   SUBSCRIPTION_LIMIT: wrongData(2082, 411, "The limit of 64 subscriptions, or of 16 for one user, is reached."),

@@ -464,7 +464,8 @@ export class Queries {
 
   /** Adds the query to the list of running queries, as a statement of its own or as part of one. */
   #list({ session, request, now }: AskedQuery, abort: AbortController, deadline: Deadline) {
-    const listed = request.partOf ?? this.running.begin(session, request, now, abort);
+    const started = request.now === undefined ? now : this.#options.cluster.time.nowTicks();
+    const listed = request.partOf ?? this.running.begin(session, request, started, abort);
     const progress = { bufferedBytes: () => 0, rows: 0, workedMs: () => deadline.timeoutMs - deadline.leftMs };
     const endQuery = listed.addQuery(progress);
     let isOver = false;

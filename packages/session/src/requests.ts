@@ -28,6 +28,12 @@ export interface ListedStatement {
   end(error?: unknown): void;
 }
 
+export interface EditedAlert {
+  readonly name: string;
+  /** As SHOW ALERTS listed it. Undefined if the user knows that the alert was dropped. */
+  readonly statement: string | undefined;
+}
+
 export interface StatementRequest {
   readonly sql: string;
   /** Identifies the statement for `cancel`, within the session. */
@@ -59,6 +65,10 @@ export interface StatementRequest {
   readonly within?: readonly string[] | undefined;
   /** Whether a query also reads the rows that a TTL hides, as long as they are stored. */
   readonly showsExpired?: boolean;
+  /** The value of `now()`, for a caller that must know it, or that repeats a query over the same range. */
+  readonly now?: bigint | undefined;
+  /** Set if CREATE OR REPLACE ALERT saves a form, and so may replace only what the user has seen. */
+  readonly editedAlert?: EditedAlert;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

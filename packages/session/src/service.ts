@@ -266,7 +266,7 @@ export class SessionService {
 
   async #perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {
     const { clock, cluster } = this.#options;
-    const now = cluster.time.nowTicks();
+    const now = request.now ?? cluster.time.nowTicks();
     const pacer = new Pacer(clock);
     const needs = needsOf(statement, session.principal.name);
     const permitted = this.#guard.requireFor(session, needs, request.sql);

@@ -38,7 +38,7 @@ import { checkNewRule } from "./evaluate-new.ts";
 import { showHistory } from "./history.ts";
 import { pathsOfInstance } from "./instances.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
-import { formerPathsOf, replacementOf } from "./replacement.ts";
+import { formerPathsOf, replacementOf, requireAsEdited } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
 import {
   type AlertState,
@@ -97,6 +97,7 @@ export class Alerts {
     const { sql } = request;
     requireLength(sql, "alert");
     const former = statement.orReplace ? await this.#findReplaced(session, name, sql) : undefined;
+    if (request.editedAlert !== undefined) requireAsEdited(request.editedAlert, name, former, zone, precision);
     const rule = new Rule(statement, sql);
     const resolvesQuotedNames =
       statement.ambiguity?.hasBackquotedTexts !== true && needsQuotedNames(sql, { precision, zone });

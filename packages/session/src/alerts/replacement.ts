@@ -8,9 +8,11 @@ import {
   type StoredRule,
   startsOf,
 } from "@ringtide/cluster";
-import { counted, RingtideError } from "@ringtide/common";
+import { counted, type Precision, RingtideError } from "@ringtide/common";
 import { type Note, plainNote, warningNote } from "@ringtide/query";
 import type { CreateAlertStatement } from "@ringtide/sql";
+import type { EditedAlert } from "../requests.ts";
+import { upgradedDefinition } from "../stored-texts.ts";
 import type { StoredRules } from "./stored-rules.ts";
 
 const MAX_FORMER_PATHS_LENGTH = 4096;
@@ -21,6 +23,32 @@ interface Replacement {
   readonly part: ReplacedPart;
   readonly firstRun: string;
   readonly notes: readonly Note[];
+}
+
+/**
+ * Throws unless `former`, the current rule called `name`, is the one that the user has edited. The meta group then
+ * refuses the command if that rule changes before it is applied.
+ */
+export function requireAsEdited(
+  edited: EditedAlert,
+  name: string,
+  former: StoredRule | undefined,
+  zone: string,
+  precision: Precision,
+): void {
+  const expected = name === edited.name ? edited.statement : undefined;
+  if (former === undefined) {
+    if (expected === undefined) return;
+    throw new RingtideError("ALERT_NOT_FOUND", `not saved: alert ${name} was dropped in the meantime`);
+  }
+  const { order } = former;
+  if (expected === undefined)
+    throw new RingtideError("ALERT_EXISTS", `not saved: another alert is called ${name}. Choose a different name`);
+  if (upgradedDefinition(order, true, precision).sql !== expected || order.zone !== zone)
+    throw new RingtideError(
+      "ALERT_CONFLICT",
+      `not saved: alert ${name} was changed in the meantime. The last change is by ${order.user}`,
+    );
 }
 
 export function replacementOf(
