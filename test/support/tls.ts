@@ -17,9 +17,9 @@ export const foreignAuthority = await createAuthority(validNow());
 export const LOCAL = ["localhost", "127.0.0.1", "::1"];
 
 /** Writes the TLS files of a node on this machine, and returns its configuration keys. They last for the whole run. */
-export async function localCertificateFiles(): Promise<CertificateDirectory["files"]> {
+export async function localCertificateFiles(hosts = LOCAL): Promise<CertificateDirectory["files"]> {
   const files = filesIn(mkdtempSync(join(tmpdir(), "ringtide-tls-")));
-  const { certificate, key } = await createCertificate(authority, LOCAL, validNow());
+  const { certificate, key } = await createCertificate(authority, hosts, validNow());
   writeFileSync(files.tls_certificate, certificate);
   writeFileSync(files.tls_key, key);
   writeFileSync(files.tls_authorities, authority.certificate);

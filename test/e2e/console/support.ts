@@ -60,15 +60,13 @@ export function expectErrors(page: Page, ...patterns: readonly RegExp[]): void {
 }
 
 /** Closes the context after the test, and fails the test if any of its pages misbehaved. */
-function watch(context: BrowserContext, cluster: LocalClusterState, options: ConsoleOptions): void {
+function watch(context: BrowserContext, nodeUrls: () => readonly string[], options: ConsoleOptions): void {
   const expected = [...(options.expectedErrors ?? [])];
   expectedErrorsOf.set(context, expected);
   const [errors, origins] = [new Set<string>(), new Set<string>()];
   const allowed = new Set(options.otherOrigins);
   const allowNodes = (): void => {
-    for (const { number } of nodesOf(cluster))
-      for (const host of ["", options.host ?? ""])
-        allowed.add(new URL(consoleUrl(cluster, { node: number, host })).origin);
+    for (const url of nodeUrls()) allowed.add(new URL(url).origin);
   };
   allowNodes();
   // Violations of the content security policy are in the log too.
@@ -94,12 +92,26 @@ function watch(context: BrowserContext, cluster: LocalClusterState, options: Con
 /** Opens the console in a new browser profile, which lasts for the current test. */
 export async function openConsole(cluster: LocalClusterState, options: ConsoleOptions = {}): Promise<Page> {
   browser ??= launchChromium();
+  const nodeUrls = (): string[] =>
+    nodesOf(cluster).flatMap(({ number }) =>
+      ["", options.host ?? ""].map((host) => consoleUrl(cluster, { node: number, host })),
+    );
+  return openUrl(await browser, consoleUrl(cluster, options), options, nodeUrls);
+}
+
+/** The same for a browser or a node that the test has started in its own way. */
+export async function openUrl(
+  browser: Browser,
+  url: string,
+  options: ConsoleOptions = {},
+  nodeUrls: () => readonly string[] = () => [url],
+): Promise<Page> {
   const defaults = { viewport: { width: 1280, height: 800 }, timezoneId: "UTC", locale: "en-US" };
-  const context = await (await browser).newContext({ ...defaults, ...options });
+  const context = await browser.newContext({ ...defaults, ...options });
   context.setDefaultTimeout(HANG_LIMIT_MS);
-  watch(context, cluster, options);
+  watch(context, nodeUrls, options);
   const page = await context.newPage();
-  await page.goto(consoleUrl(cluster, options));
+  await page.goto(url);
   return page;
 }
 
@@ -109,6 +121,12 @@ export async function logIn(page: Page, user: string, password: string): Promise
   await page.getByLabel("Password", { exact: true }).fill(password);
   await page.getByRole("button", { name: "Log in" }).click();
   await page.getByRole("link", { name: "SQL", exact: true }).waitFor({ state: "attached" });
+}
+
+/** Saves the page in the directory `SCREENSHOTS`, if that is set. */
+export async function screenshot(page: Page, name: string): Promise<void> {
+  const directory = process.env["SCREENSHOTS"];
+  if (directory) await page.screenshot({ path: join(directory, `${name}.png`), fullPage: true });
 }
 
 /** Returns what axe finds on the page as it is now, with one line for each element. */

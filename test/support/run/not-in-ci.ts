@@ -35,7 +35,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/client/{bad-input,unread-results}.test.ts", packages: ["client", "rpc", "server"] },
   {
     files:
-      "test/e2e/console/{access,alerts,charts,dashboards,deletions,login,outages,reports,sites,watch-a-plant}.test.ts",
+      "test/e2e/console/{access,alerts,charts,dashboards,deletions,login,outages,remote,reports,sites,watch-a-plant}.test.ts",
     packages: ["console", "server"],
   },
   { files: "test/e2e/console/import.test.ts", packages: ["bulk", "console", "server"] },
