@@ -12,8 +12,8 @@ export interface EditorStatement {
   readonly kind: "select" | "explain" | "read" | "change" | "invalid";
   /** The text after `withoutPasswords`, if the statement may contain a password. */
   readonly masked?: string;
-  /** The statement deletes by tag or every point of its paths, so the console asks for an `EditorDeletion` first. */
-  readonly deletesAll?: true;
+  /** The console asks for an `EditorDeletion` before it runs such a statement. */
+  readonly isDeletion?: true;
   /** Absent for an invalid statement that further typing at the end of the text may complete. */
   readonly problem?: EditorProblem;
 }

@@ -50,10 +50,21 @@ export interface ConsoleAlerts {
   readonly receiversError: string | undefined;
 }
 
+/** The body of `POST console/save-alert`, which runs a CREATE OR REPLACE ALERT. Its response is `{ notes }`. */
+export interface SaveAlertRequest {
+  readonly sql: string;
+  /** Those of the rule that the user has opened. Without `statement`, the rule must not exist. */
+  readonly name: string;
+  readonly zone: string;
+  readonly statement?: string;
+}
+
 export type ConsolePort = "client" | "iotdb" | "http" | "influx" | "mqtt";
 
 export interface ConsoleAddresses {
   readonly node: number;
+  /** `down` if the serving node does not hear it. */
+  readonly state: "up" | "leaving" | "down";
   readonly ports: Readonly<Partial<Record<ConsolePort, { readonly host: string; readonly port: number }>>>;
 }
 
@@ -153,12 +164,28 @@ export interface ConsoleTasks {
     readonly node?: number;
     readonly lagMs: number;
     readonly error?: string;
+    /** When `error` was recorded, if that is known. It stays after the query has recovered. */
+    readonly errorMs?: number;
   }[];
   readonly subscriptions: readonly SubscriptionReport[];
 }
 
-/** The response to `POST console/download`, which takes the parameters of `/sql` as a JSON object. */
+/** Gives a download the range of a result that the page shows. */
+export interface DownloadRange {
+  /** The header `ringtide-now` of that result. */
+  readonly now?: string;
+  /** If the page has all its rows: the time of the newest one, or 0 if that is earlier or there is none. */
+  readonly newestMs?: number;
+}
+
+/** The response to `POST console/download-state` with `{ ticket }`. */
+export type DownloadState =
+  | { readonly state: "running" | "done" | "unknown" }
+  | { readonly state: "failed"; readonly error: { readonly code: string; readonly message: string } };
+
+/** The response to `POST console/download`, which takes the parameters of `/sql` and a `DownloadRange` as a JSON object. */
 export interface ConsoleDownload {
+  readonly ticket: string;
   /** A relative URL that streams the result once, as a file. A download cannot carry the console's header. */
   readonly url: string;
 }

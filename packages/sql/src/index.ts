@@ -45,7 +45,7 @@ export {
 export { RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
 export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
 export { isKnownSetting } from "./checks/definitions.ts";
-export { notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
+export { isDeletion, notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
 export {
   hasKeyedTargets,
   hasPlainSets,
@@ -57,7 +57,7 @@ export {
   setIntoOf,
   withoutLastTags,
 } from "./checks/into-sets.ts";
-export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts";
+export { warningBefore } from "./checks/large-deletions.ts";
 export { isPlainTagQuery } from "./checks/subqueries.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export {

@@ -2,14 +2,23 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { LocalClusterState } from "@ringtide/cli";
+import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { freePort } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { localCertificateFiles } from "../../support/tls.ts";
+import { wallClockOptions } from "../../support/wall-clock.ts";
 import { send, urlOf } from "../http/support.ts";
-import { accessibilityProblems, expectErrors, hasChromium, logIn, openConsole } from "./support.ts";
+import {
+  accessibilityProblems,
+  expectErrors,
+  hasChromium,
+  logIn,
+  NODE_DOWN,
+  openConsole,
+  screenshot,
+} from "./support.ts";
 
 const PASSWORD = "a secret";
 const fragment = "#/sql";
@@ -138,5 +147,24 @@ describe.skipIf(!hasChromium)("the console", () => {
     const cookies = (await page.context().cookies()).map(({ name, secure }) => [name, secure]);
     const { port } = new URL(plain);
     expect(Object.fromEntries(cookies)).toEqual({ [`__Host-ringtide-${port}`]: true, [`ringtide-${port}`]: false });
+  });
+
+  it("ends a login after a day without use, and keeps its page only for the same user", async () => {
+    const link = "#/connect?program=MQTT";
+    const page = await openConsole(cluster, { fragment: link, expectedErrors: [NODE_DOWN, /status of (401|503)/] });
+    await logIn(page, "root", PASSWORD);
+    for (const [days, user, expected] of [
+      [1, "root", link],
+      [2, "ann", "#/connect"],
+    ] as const) {
+      await killNode(cluster.directory, 1);
+      vi.stubEnv("NODE_OPTIONS", wallClockOptions(Date.now() + days * 25 * 3_600_000));
+      await restartNode(cluster.directory, 1).finally(() => vi.unstubAllEnvs());
+      await page.getByRole("alert").getByText("Your login has expired").waitFor();
+      expect(await statusOf(page, "SHOW DATABASES")).toBe(401);
+      await screenshot(page, "login-expired");
+      await logIn(page, user, PASSWORD);
+      expect(await page.evaluate("location.hash")).toBe(expected);
+    }
   });
 });

@@ -2,12 +2,20 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalClusterState } from "@ringtide/cli";
-import type { Locator, Page } from "playwright-core";
+import type { Locator, Page, Request } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { addReceiver, fillRule, receiversFile, startWebhook, type Webhook } from "./alert-support.ts";
 import { button, execute, MARKUP, REFUSED } from "./sql-support.ts";
-import { accessibilityProblems, consoleUrl, expectErrors, hasChromium, logIn, openConsole } from "./support.ts";
+import {
+  accessibilityProblems,
+  consoleUrl,
+  expectErrors,
+  hasChromium,
+  logIn,
+  openConsole,
+  screenshot,
+} from "./support.ts";
 import { card, commandOf, goTo, rowsOf } from "./tables.ts";
 
 const OVEN = "root.plant.oven1";
@@ -15,6 +23,7 @@ const ODD_DEVICE = `root.a--b."${MARKUP}"`;
 const ODD_NAME = `${MARKUP} "it's" \\`;
 const ODD_PUMP = `root.pumps."it's ${MARKUP}; x until y"`;
 const PASSWORD = "a long password";
+const NOT_SAVED = /status of 4\d\d .*\/console\/save-alert/;
 const OVERFLOW =
   "Math.max(...Array.from(document.querySelectorAll('html, main, .card'), (it) => it.scrollWidth - it.clientWidth))";
 
@@ -35,6 +44,10 @@ async function create(page: Page): Promise<string> {
     .getByText(/^Created /)
     .waitFor();
   return sql;
+}
+
+function limitSql(name: string, limit: number): string {
+  return `CREATE OR REPLACE ALERT ${name} ON ${OVEN} WHEN last_value(temperature) > ${limit} OVER 5m`;
 }
 
 function rowOf(page: Page, table: string, text: string | RegExp): Locator {
@@ -262,7 +275,7 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     const body = `/* CREATE ALERT */ create alert warm ON ${OVEN} WHEN last_value(locf(temperature)) > 50 OVER 2s`;
     expect((await fetch(`${consoleUrl(cluster)}sql?zone=Asia/Tokyo`, { method: "POST", body })).status).toBe(200);
     const page = await openForm();
-    expectErrors(page, REFUSED);
+    expectErrors(page, NOT_SAVED);
     await rowOf(page, "Firing alerts", "warm").waitFor();
     const history = await execute(cluster, "SHOW ALERT HISTORY warm");
     await click(rowOf(page, "Rules", "warm"), "Edit");
@@ -281,6 +294,46 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await rowOf(page, "Rules", "> 60").waitFor();
     expect(await execute(cluster, "SHOW ALERT HISTORY warm")).toBe(history);
     expect(await execute(cluster, "SHOW ALERTS")).toMatch(/> 60.*Asia\/Tokyo/);
+  });
+
+  /** Creates a rule, and opens its editor. */
+  async function edit(name: string): Promise<{ page: Page; save: (from: string, to: string) => Promise<string> }> {
+    await execute(cluster, limitSql(name, 200));
+    const page = await openForm();
+    expectErrors(page, NOT_SAVED);
+    await click(rowOf(page, "Rules", name), "Edit");
+    const statement = page.getByRole("textbox", { name: "Statement" });
+    const save = async (from: string, to: string): Promise<string> => {
+      await statement.fill((await statement.inputValue()).replace(from, to));
+      const isStatement = (request: Request) => request.postData()?.includes("OR REPLACE") === true;
+      await Promise.all([
+        page.waitForResponse((response) => isStatement(response.request())),
+        page.getByRole("dialog").getByRole("button", { name: /save/i }).click(),
+      ]);
+      return execute(cluster, "SHOW ALERTS");
+    };
+    return { page, save };
+  }
+
+  it("do not overwrite a newer change of an edited rule, and can keep both", async () => {
+    const { page, save } = await edit("shared");
+    await execute(cluster, limitSql("shared", 300));
+    expect(await save("200", "400")).toContain(limitSql("shared", 300));
+    await page.getByRole("dialog").getByText("was changed in the meantime. The last change is by root").waitFor();
+    await screenshot(page, "alerts-conflict");
+    const rules = await save("shared", "shared2");
+    for (const sql of [limitSql("shared", 300), limitSql("shared2", 400)]) expect(rules).toContain(sql);
+  });
+
+  it("do not overwrite another rule by its name, and restore a dropped rule only when asked", async () => {
+    await execute(cluster, limitSql("theirs", 500));
+    const { page, save } = await edit("mine");
+    expect(await save("mine", "theirs")).toContain(limitSql("theirs", 500));
+    await page.getByRole("dialog").getByText("another alert is called theirs").waitFor();
+    await execute(cluster, "DROP ALERT mine");
+    expect(await save("theirs", "mine")).not.toContain("mine");
+    await button(page, "Restore and save").waitFor();
+    expect(await save("200", "600")).toContain(limitSql("mine", 600));
   });
 
   it("show a reader neither receivers nor the devices of others", async () => {
@@ -325,6 +378,16 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await card(page, "Paused").waitFor();
     await button(page, "Drop").click();
     await submitDialog(page, "Drop rule");
-    await page.getByText("No alert rules yet").waitFor();
+    await button(page, "Drop").waitFor({ state: "detached" });
+  });
+
+  it("do not say that there are no rules while those of others are hidden", async () => {
+    const page = await openForm();
+    await logIn(page, "bob", PASSWORD);
+    await page.getByText("alerts of other users are hidden").first().waitFor();
+    expect(await card(page, "Rules").locator(".empty > strong").textContent()).toBe(
+      "You have no alert rules of your own",
+    );
+    await screenshot(page, "alerts-hidden");
   });
 });

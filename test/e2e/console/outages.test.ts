@@ -1,13 +1,15 @@
 /** Nodes fail, return and join while the console is open. No test reloads the page. */
 import { exec } from "node:child_process";
 import { promisify } from "node:util";
-import { addNode, addressOf, killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import { addNode, addressOf, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
 import { connect, operate, tabletFromArrays } from "@ringtide/client";
+import type { ConsoleCluster } from "@ringtide/proto";
+import { checksSpeed, eventually } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { PROJECT } from "../../support/scripts.ts";
-import { accessibilityProblems, consoleUrl, hasChromium, NODE_DOWN, openConsole } from "./support.ts";
+import { accessibilityProblems, consoleUrl, hasChromium, NODE_DOWN, openConsole, screenshot } from "./support.ts";
 import { card, commandOf, goTo, rowsOf } from "./tables.ts";
 
 let cluster: LocalClusterState;
@@ -106,12 +108,25 @@ describe.skipIf(!hasChromium)("the console of a cluster that changes", () => {
     await expect.poll(() => statesOf(other)).toEqual(["up", "up", "up"]);
   });
 
-  it("shows a node that is added, and the moves to it", async () => {
+  it("shows a node that is added and the moves to it, which are no problem", async () => {
     const page = await openConsole(cluster, { fragment: "#/cluster" });
     await operate(addressOf(rpcAddresses(cluster)[0] ?? ""), { do: "pause", isPaused: true });
     const resume = await commandOf(card(page, "Moves"), "moves --resume");
     await shell(resume);
     await card(page, "Moves").waitFor({ state: "detached" });
+    // The page's next report is taken just after the groups have split, when the new ones have no leader yet.
+    const address = addressOf(rpcAddresses(cluster)[0] ?? "");
+    const split = eventually(
+      "the groups split",
+      async () => (await operate(address, { do: "groups" })).groups.length > 3,
+    );
+    const reports: ConsoleCluster["problems"][] = [];
+    await page.route("**/console/cluster", async (route) => {
+      await split;
+      const response = await route.fetch();
+      reports.push(((await response.json()) as ConsoleCluster).problems);
+      await route.fulfill({ response });
+    });
     const adding = addNode(cluster.directory);
     await Promise.all([
       adding,
@@ -121,5 +136,57 @@ describe.skipIf(!hasChromium)("the console of a cluster that changes", () => {
     await expect.poll(() => statesOf(page)).toEqual(["up", "up", "up", "up"]);
     await page.getByRole("img", { name: "10,000 slots on 4 nodes" }).waitFor();
     expect((await rowsOf(page, "Groups")).slice(1)).toContainEqual(expect.stringContaining("node 4"));
+    await page.unrouteAll({ behavior: "wait" });
+    // A busy machine causes problems of its own.
+    const isBusy = reports[0]?.some(({ problem }) => /^(node-(down|busy|slow)|disk-hangs)$/.test(problem));
+    if (isBusy !== true) expect(reports[0]).toEqual([]);
+    if (checksSpeed) expect(reports.flat()).toEqual([]);
+  });
+
+  it("offers a node that is down neither on Connect nor first after an outage", async () => {
+    const page = await openConsole(cluster, {
+      fragment: "#/connect?program=Telegraf",
+      expectedErrors: [NODE_DOWN, /status of 503/],
+    });
+    const example = () => commandOf(card(page, "Connect a program"));
+    const [first, second, third] = cluster.nodes.map(({ influx }) => `${influx}"`);
+    await expect.poll(example).toContain(second);
+    await killNode(cluster.directory, 2);
+    onTestFinished(async () => void (await restartNode(cluster.directory, 2)));
+    await expect.poll(example).not.toContain(second);
+    await page.getByText("The examples leave out node 2 (down).").waitFor();
+    await killNode(cluster.directory, 1);
+    onTestFinished(async () => void (await restartNode(cluster.directory, 1)));
+    await page.getByText("which serves this page").waitFor();
+    expect(await page.getByRole("link", { name: / node \d/ }).allTextContents()).toEqual([
+      "Continue on node 3",
+      "Continue on node 4",
+      "Try node 2, which was down",
+    ]);
+    expect(await example()).not.toContain(first);
+    expect(await example()).toContain(third);
+    await screenshot(page, "outage-connect");
+  });
+
+  it("does not promise that a removed node comes back", async () => {
+    const page = await openConsole(cluster, {
+      node: 4,
+      fragment: "#/connect",
+      expectedErrors: [NODE_DOWN, /status of 503/],
+    });
+    await card(page, "Connect a program").waitFor();
+    // The removal waits for the moves, so that the page learns of it on a machine of any speed.
+    const address = addressOf(rpcAddresses(cluster)[0] ?? "");
+    await operate(address, { do: "pause", isPaused: true });
+    await operate(address, { do: "remove", node: 4 });
+    await page.waitForResponse("**/console/session");
+    await page.waitForResponse("**/console/session");
+    await operate(address, { do: "pause", isPaused: false });
+    await removeNode(cluster.directory, 4);
+    const banner = page.locator(".notice", { hasText: "which serves this page" });
+    expect(await banner.textContent()).toContain(
+      "was being removed from the cluster, and a removed node does not come back",
+    );
+    await screenshot(page, "outage-removed");
   });
 });

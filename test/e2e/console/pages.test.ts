@@ -9,11 +9,11 @@ import { eventually } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, filesEverywhere, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
-import { beginCopy } from "../../support/copy-client.ts";
+import { askToCopy, beginCopy } from "../../support/copy-client.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { greet, syncConnection } from "../../support/sync-client.ts";
 import { send, UNCOMPRESSED, urlOf } from "../http/support.ts";
-import { accessibilityProblems, hasChromium, openConsole } from "./support.ts";
+import { accessibilityProblems, hasChromium, openConsole, screenshot } from "./support.ts";
 import { card, commandOf, goTo, rowsOf } from "./tables.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
@@ -101,20 +101,51 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     const reasons = () => rowsOf(page, "Rejections and adjustments");
     await expect
       .poll(reasons)
-      .toEqual([expect.stringMatching(/^REQUEST_INVALID .*<img src=x .* \| 1 \| .* on node 3$/)]);
+      .toEqual([expect.stringMatching(/^REQUEST_INVALID .*<img src=x .* \| 1 unreadable line \| .* on node 3$/)]);
     // A report leaves out a node that is busy for a second, and doctor lists that as a further problem.
     await expect
       .poll(async () => (JSON.parse(await nodetool("protocols", "--json")) as ProtocolsReport).protocols)
       .toMatchObject([{ protocol: "line", points: 1, refused: [{ count: 1 }] }]);
     await expect
       .poll(() => rowsOf(page, "Protocols"))
-      .toContainEqual(expect.stringMatching(/^Line protocol \| 1 point .* \| 1 \| 0$/));
+      .toContainEqual(
+        expect.stringMatching(/^Line protocol \| 1 point \| 0 points and 1 unreadable line \| 0 \| 0 \| /),
+      );
     await goTo(page, "Overview");
     const problems = card(page, /^\d+ problems?$/);
     await problems.getByText(MARKUP).waitFor();
     const command = await commandOf(problems, "protocols");
     await expect.poll(() => shell(command)).toContain("REQUEST_INVALID");
     expect(await page.locator("main img").count()).toBe(0);
+  });
+
+  it("count rejected points like written ones, and refused requests apart", async () => {
+    const post = async (path: string, body: string, node = 0) =>
+      (await send(`${urlOf(cluster, "http", node)}/${path}`, body)).status;
+    const write = "write?db=plant&precision=ms";
+    const insert = (values: string) => post("sql", `INSERT INTO root.plant.counted(time, a, b) VALUES ${values}`);
+    expect([
+      await post(write, "counted a=1,b=2"),
+      await post(write, 'counted a="x",b="y",c=3', 1),
+      await post(write, 'counted a="x"', 2),
+      // Microseconds, so that both points of the line are rejected for their time.
+      await post(write, `counted a=1,b=2 ${Date.now()}000`),
+      await post("write?db=plant&precision=years", "counted a=1"),
+      await insert("(now(), 1, 2)"),
+      await insert("(now(), 'x', 'y'), (now() - 1s, 'x', 'y')"),
+      await post("sql", "SELEC"),
+    ]).toEqual([204, 400, 400, 400, 400, 200, 400, 400]);
+    const page = await openConsole(cluster, { fragment: "#/connect" });
+    await expect
+      .poll(async () => (await rowsOf(page, "Protocols")).map((row) => row.split(" | ").slice(0, 4).join(" | ")))
+      .toEqual(
+        expect.arrayContaining([
+          "Line protocol | 4 points | 5 points and 1 unreadable line | 1",
+          "SQL over HTTP | 2 points | 4 points | 1",
+        ]),
+      );
+    await card(page, "What has arrived").scrollIntoViewIfNeeded();
+    await screenshot(page, "connect-counts");
   });
 
   it("have the numbers of SQL and nodetool", async () => {
@@ -231,6 +262,31 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await expect
       .poll(() => rowsOf(page, "Exports"))
       .toEqual([expect.stringMatching(/^root.big.\*\* file:\/\/\/mnt\/lake.* \| not started \| 0 \| unknown$/)]);
+  });
+
+  it("say when an error happened that may no longer be true", async () => {
+    const trouble = { centre: "centre", code: "NET_UNREACHABLE", text: "no response" };
+    const directory = cluster.nodes[0]?.dataDirectory ?? "";
+    await askToCopy(directory, { do: "tell", ...trouble });
+    await session.execute("INSERT INTO root.source.d(time, v) VALUES (now(), 1)");
+    await session.execute(
+      "CREATE CQ mean BEGIN SELECT avg(locf(v)) INTO root.source.mean(v) FROM root.source.d GROUP BY time(1s) END",
+    );
+    await session.execute("DELETE TIMESERIES root.source.d.v");
+    await session.execute("INSERT INTO root.source.d(time, v) VALUES (now(), 'a text')");
+    const page = await openConsole(cluster, { fragment: "#/tasks" });
+    const time = String.raw`at (\S+ )?\d\d:\d\d:\d\d`;
+    const lastError = card(page, "Continuous queries").getByText("Last error");
+    await lastError.waitFor();
+    await session.execute("DELETE TIMESERIES root.source.d.v");
+    await card(page, "Continuous queries")
+      .getByRole("row", { name: /^mean .* active/ })
+      .waitFor();
+    await screenshot(page, "tasks-errors");
+    expect.soft(await lastError.textContent()).toMatch(new RegExp(`^Last error, ${time}: `));
+    expect(await card(page, "Sync").textContent()).toMatch(new RegExp(`could not send to centre ${time}\\.`));
+    await session.execute("DROP CQ mean");
+    await askToCopy(directory, { do: "tell", centre: trouble.centre });
   });
 
   /** The content that each page has once it is loaded. */

@@ -45,6 +45,25 @@ describe.skipIf(!hasChromium)("the SQL page with passwords", () => {
     expect(await editor(page).textContent()).toBe("SELECT s FROM root.open.d");
   });
 
+  it("removes the last user's series from the URL at the logout, also in other tabs and behind Back", async () => {
+    const fragment = "#/explorer?series=root.hidden.d.s";
+    const page = await openSql(cluster, { fragment, expectedErrors: [LOGGED_OUT] });
+    await logIn(page, "root", "password of root");
+    expect(page.url()).toContain("root.hidden");
+    const other = await page.context().newPage();
+    await other.goto(page.url());
+    await button(other, "Log out").waitFor();
+    await page.goto(consoleUrl(cluster, { fragment: `${fragment}&range=all` }));
+    await button(page, "Log out").click();
+    await button(page, "Log in").waitFor();
+    expect(new URL(page.url()).hash).toBe("#/explorer");
+    await logIn(page, "reader", "password of reader");
+    await page.goBack();
+    await other.getByText("reader", { exact: true }).waitFor();
+    for (const tab of [page, other]) await expect.poll(() => tab.evaluate("location.hash")).toBe("#/explorer");
+    expect(await page.evaluate('localStorage["ringtide.explorer.reader"] ?? ""')).not.toContain("hidden");
+  });
+
   it("stops a running query at the logout", async () => {
     const page = await openSql(cluster, { expectedErrors: [LOGGED_OUT] });
     await logIn(page, "root", "password of root");

@@ -2,14 +2,14 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, tabletFromArrays } from "@ringtide/client";
-import { amount, checksSpeed } from "@ringtide/testkit/testing";
+import { amount, checksSpeed, letTimePass } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, it } from "vitest";
 import { filesEverywhere, NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 import { longestTaskMs } from "./longest-task.ts";
 import { button, cells, editor, execute, openSql, output, REFUSED, run, write } from "./sql-support.ts";
-import { accessibilityProblems, hasChromium } from "./support.ts";
+import { accessibilityProblems, hasChromium, screenshot } from "./support.ts";
 
 const BUSY_POINTS = 1_000_000;
 /** Returns no row for minutes. The small devices come first, so a replica waits with the large one's windows. */
@@ -151,6 +151,53 @@ describe.skipIf(!hasChromium)("results on the SQL page", () => {
     let lines = 0;
     for await (const chunk of await downloaded(page)) lines += chunk.toString("latin1").split("\n").length - 1;
     expect(lines).toBe(rows + 1);
+  });
+
+  it("are downloaded with the range of the table, although now() has moved and rows have arrived", async () => {
+    // The range begins among these points for ten minutes.
+    const firstMs = Date.now() - 3_600_000;
+    const times = Array.from({ length: 30_000 }, (_, at) => firstMs + 20 * at);
+    await insert({ device: "root.moving.d", times, columns: [{ name: "s", type: "DOUBLE", values: times }] });
+    const page = await openSql(cluster);
+    const afterRun = async (items: string): Promise<string[]> => {
+      await button(page, "New tab").click();
+      await run(page, `SELECT ${items} FROM root.moving.d WHERE time > now() - 1h`);
+      await page
+        .getByRole("status")
+        .getByText(/^[\d,]+ rows?$/)
+        .waitFor();
+      if (items === "s") await execute(cluster, "INSERT INTO root.moving.d(time, s) VALUES (now(), -1)");
+      await letTimePass(40);
+      return readFileSync((await downloaded(page)).path, "utf8")
+        .trim()
+        .split(/\r?\n/)
+        .slice(1);
+    };
+    const lines = await afterRun("s");
+    expect(await page.getByRole("status").textContent()).toContain(`${lines.length.toLocaleString("en-US")} rows`);
+    expect(lines[0]).toContain((await cells(page))[0]);
+    await execute(cluster, "INSERT INTO root.moving.d(time, s) VALUES (now() + 1d, -2)");
+    expect((await afterRun("s * 2")).at(-1)).toMatch(/,-4(\.0)?$/);
+    expect(await afterRun("count(s)")).toEqual(await cells(page));
+  });
+
+  it("say why a download has failed, before or after its first rows, and later also when", async () => {
+    await execute(cluster, "INSERT INTO root.retyped.d(time, s) VALUES (1, 1)");
+    const page = await openSql(cluster);
+    const failure = page.getByRole("alert").filter({ hasText: "The download failed" });
+    await run(page, "SELECT avg(s) FROM root.retyped.d");
+    await finished(page, "1 row");
+    await execute(cluster, "DELETE TIMESERIES root.retyped.d.s", "INSERT INTO root.retyped.d(time, s) VALUES (1, 'a')");
+    await button(page, "Download CSV").click();
+    await failure.getByText("TEXT").first().waitFor();
+
+    await run(page, windows(50_000_000));
+    await page.getByText("at most 100,000 rows").waitFor();
+    await Promise.all([page.waitForEvent("download"), button(page, "Download CSV").click()]);
+    await execute(cluster, "KILL ALL QUERIES");
+    await failure.getByText("QUERY_CANCELLED").waitFor();
+    await failure.getByText(/at [\d-]{10} \d\d:\d\d:\d\d$/).waitFor();
+    await screenshot(page, "sql-download-failed");
   });
 
   it("stop at 32 MiB, and have elements for few of 10,000 columns", async () => {

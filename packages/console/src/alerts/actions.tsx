@@ -1,8 +1,9 @@
 /* The buttons of a rule or an instance, and the dialogs that they open. */
 
+import type { SaveAlertRequest } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { asCallError, CallError } from "../api/calls.ts";
+import { asCallError, CallError, call } from "../api/calls.ts";
 import { querySql, type Row } from "../api/sql.ts";
 import { Dialog } from "../dashboards/dialog.tsx";
 import { useConsole } from "../ui/context.ts";
@@ -119,18 +120,37 @@ function PauseDialog({ rule, instance, onDone, onClose }: DialogProps): JSX.Elem
   );
 }
 
+/** The node runs the rule's query once, and its query timeout usually comes first. */
+const SAVE_TIMEOUT_MS = 600_000;
+const DROPPED = "ALERT_NOT_FOUND";
+const ADVICE: Readonly<Record<string, string>> = {
+  ALERT_CONFLICT:
+    "To keep both versions, give yours another name. To see the newer one, cancel and edit the rule again.",
+  [DROPPED]: "You can restore the rule with your statement.",
+};
+
 function EditDialog({ rule, onDone, onClose }: DialogProps): JSX.Element {
   const { user } = useConsole();
   const [text, setText] = useState(replaceSql(rule.statement) ?? rule.statement);
+  const [obstacle, setObstacle] = useState("");
   const submit = async (): Promise<void> => {
     const sql = replaceSql(text);
     if (sql === undefined) throw invalid("the statement must begin with CREATE OR REPLACE ALERT");
     // Another zone would shift the rule's hours and weekdays.
-    const { notes } = await querySql(sql, { parameters: { zone: rule.zone } });
+    const { name, zone, statement } = rule;
+    const body: SaveAlertRequest = { sql, name, zone, ...(obstacle !== DROPPED && { statement }) };
+    const { notes } = await call<{ readonly notes: string[] }>("save-alert", { body, timeoutMs: SAVE_TIMEOUT_MS });
     onDone({ text: "Saved the rule.", notes });
   };
   return (
-    <Dialog title={`Edit ${rule.name}`} action="Save" onSubmit={submit} onClose={onClose}>
+    <Dialog
+      title={`Edit ${rule.name}`}
+      action={obstacle === DROPPED ? "Restore and save" : "Save"}
+      advice={ADVICE[obstacle]}
+      onSubmit={submit}
+      onError={({ code }) => setObstacle(code)}
+      onClose={onClose}
+    >
       <label>
         Statement
         <textarea
@@ -142,8 +162,8 @@ function EditDialog({ rule, onDone, onClose }: DialogProps): JSX.Element {
         />
       </label>
       <p class="muted">
-        The rule keeps its episodes and its time zone, {rule.zone}. With another name, this rule stays, and the one of
-        that name is created or replaced.
+        The rule keeps its episodes and its time zone, {rule.zone}. With another name, this rule stays, and a new one is
+        created.
         {rule.user !== user && ` You become the owner instead of ${rule.user}, so it will run with your privileges.`}
       </p>
     </Dialog>

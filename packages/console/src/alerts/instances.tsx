@@ -5,11 +5,13 @@ import type { Polled } from "../api/poll.ts";
 import type { TextRow } from "../api/sql.ts";
 import {
   type AlertList,
+  compareInstances,
   FiringTable,
   INSTANCE_COLUMN,
   instanceKey,
   timeColumn,
   useAlertList,
+  valuesColumn,
 } from "../pages/firing-alerts.tsx";
 import { useConsole } from "../ui/context.ts";
 import { clockText } from "../ui/format.ts";
@@ -62,7 +64,7 @@ export function Pending(props: ListProps): JSX.Element {
     timeColumn("Since", "since", zone),
     timeColumn("Due", "due", zone),
     INSTANCE_COLUMN,
-    { title: "First values", kind: "wide", cell: (row) => <code>{row("values")}</code> },
+    valuesColumn("First values"),
     pauseColumn(props),
   ];
   return (
@@ -71,7 +73,12 @@ export function Pending(props: ListProps): JSX.Element {
         {({ rows, notes }) => (
           <div class="stack alert-list">
             <Notes notes={notes} />
-            <Table label="Pending alerts" columns={columns} rows={rows} keyOf={instanceKey} />
+            <Table
+              label="Pending alerts"
+              columns={columns}
+              rows={rows.toSorted(compareInstances)}
+              keyOf={instanceKey}
+            />
           </div>
         )}
       </Loaded>
@@ -130,7 +137,7 @@ export function RecentEpisodes(): JSX.Element | null {
     timeColumn("Start", "start", zone),
     { title: "End", cell: (row) => endOfEpisode(row, zone) },
     INSTANCE_COLUMN,
-    { title: "Values when it fired", kind: "wide", cell: (row) => <code>{row("values")}</code> },
+    valuesColumn("Values when it fired"),
     {
       title: "Message",
       cell: (row) => <Badge tone={DELIVERY_TONES[row("delivery")] ?? "neutral"}>{row("delivery")}</Badge>,

@@ -6,7 +6,7 @@ import { useAlertList } from "../pages/firing-alerts.tsx";
 import { shellWord } from "../ui/commands.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
-import { sentence } from "../ui/format.ts";
+import { compareNames, sentence } from "../ui/format.ts";
 import { Card, Empty, ErrorNotice, Loaded, Notes, Notice } from "../ui/parts.tsx";
 import { href, replaceRoute, useRoute } from "../ui/route.ts";
 import { type Outcome, useActions } from "./actions.tsx";
@@ -16,13 +16,17 @@ import { ruleOf } from "./rule.ts";
 import { RuleTable } from "./rules.tsx";
 import { notifySql } from "./statement.ts";
 
+/** Matches the note of SHOW ALERTS that counts the rules which it does not list. */
+const HIDDEN_RULES = /^\d+ alerts? of .* hidden/;
+
 export function AlertsPage(): JSX.Element {
   const { alerts } = useConsole();
   const { parameters } = useRoute();
   const paths = alerts.mayCreate ? parameters.getAll("series") : [];
   const firing = useAlertList("SHOW FIRING ALERTS");
   const ruleList = useAlertList("SHOW ALERTS");
-  const rules = ruleList.data?.rows.map(ruleOf) ?? [];
+  const rules = ruleList.data?.rows.map(ruleOf).sort((a, b) => compareNames(a.name, b.name)) ?? [];
+  const notes = ruleList.data?.notes ?? [];
   const [outcome, setOutcome] = useState<Outcome | undefined>(undefined);
   const show = (result: Outcome): void => {
     setOutcome(result);
@@ -44,7 +48,7 @@ export function AlertsPage(): JSX.Element {
       <Loaded of={ruleList}>
         {() =>
           rules.length === 0 ? (
-            paths.length === 0 && <NoRules />
+            paths.length === 0 && <NoRules hasHidden={notes.some((note) => HIDDEN_RULES.test(note))} />
           ) : (
             <>
               <Firing firing={firing} rules={rules} actions={actions} />
@@ -60,7 +64,7 @@ export function AlertsPage(): JSX.Element {
           )
         }
       </Loaded>
-      <Notes notes={ruleList.data?.notes ?? []} />
+      <Notes notes={notes} />
       <RecentEpisodes />
       {actions.dialog}
     </>
@@ -109,12 +113,12 @@ function Prerequisites(): JSX.Element | null {
   );
 }
 
-function NoRules(): JSX.Element {
+function NoRules({ hasHidden }: { readonly hasHidden: boolean }): JSX.Element {
   const { alerts } = useConsole();
   const [receiver = ""] = alerts.receivers;
   return (
     <Card title="Rules">
-      <Empty icon="alerts" title="No alert rules yet">
+      <Empty icon="alerts" title={hasHidden ? "You have no alert rules of your own" : "No alert rules yet"}>
         <p>
           A rule sends a message when a value crosses a limit or a sensor goes silent.{" "}
           <a href={href("explorer")}>Draw a series</a> and click <strong>Create alert</strong>, or run a statement:

@@ -1,6 +1,7 @@
 /* An alert rule, as SHOW ALERTS lists it. */
 
 import type { TextRow } from "../api/sql.ts";
+import { compareNames } from "../ui/format.ts";
 
 export interface Pause {
   /** Absent if the whole rule is paused. */
@@ -35,6 +36,7 @@ export interface Rule {
 function pausesOf(row: TextRow): readonly Pause[] {
   const instances = JSON.parse(row("paused instances") || "{}") as Record<string, string>;
   const pauses = Object.entries(instances).map(([instance, until]) => ({ instance, until }));
+  pauses.sort((a, b) => compareNames(a.instance, b.instance));
   return row("paused until") === "" ? pauses : [{ until: row("paused until") }, ...pauses];
 }
 

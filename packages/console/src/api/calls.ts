@@ -13,6 +13,8 @@ export const UNREACHABLE = "NET_UNREACHABLE";
 export class CallError extends Error {
   readonly code: string;
   readonly details: Readonly<Record<string, unknown>>;
+  /** When it happened, by the browser's clock. */
+  readonly atMs = Date.now();
 
   constructor({ code, message, details = {} }: ErrorJson) {
     super(message);

@@ -33,6 +33,8 @@ export interface ResultPart {
   readonly rows: readonly Row[];
   /** The size of the chunk. */
   readonly bytes: number;
+  /** What `now()` was for the statement, in ticks. */
+  readonly now: string | undefined;
   readonly summary?: Summary;
 }
 
@@ -43,6 +45,7 @@ export async function* streamSql(sql: string, { signal, parameters }: SqlOptions
   const response = await send(`sql?${new URLSearchParams({ format: "json", ...parameters })}`, sql, signal);
   const reader = response.body?.getReader();
   if (reader === undefined) throw unreachable();
+  const now = response.headers.get("ringtide-now") ?? undefined;
   const decoder = new TextDecoder();
   let columns: readonly Column[] = [];
   let rest = "";
@@ -64,7 +67,7 @@ export async function* streamSql(sql: string, { signal, parameters }: SqlOptions
       }
       const summary = end !== undefined && "rows" in end ? end : undefined;
       isComplete ||= summary !== undefined;
-      yield { columns, rows, bytes: chunk.value.length, ...(summary !== undefined && { summary }) };
+      yield { columns, rows, bytes: chunk.value.length, now, ...(summary !== undefined && { summary }) };
       if (end !== undefined && "error" in end) throw new CallError(end.error);
     }
   } finally {

@@ -19,6 +19,7 @@ export function OutageBanner({ error, sinceMs }: { readonly error: CallError; re
     return () => clearInterval(timer);
   }, []);
   const others = addressesOf(context, "http").filter(({ node }) => node !== context.node);
+  const isLeaving = context.nodes.some(({ node, state }) => node === context.node && state === "leaving");
   const fragment = (): string => handOver(context.user);
   return (
     <Notice tone="bad">
@@ -28,8 +29,10 @@ export function OutageBanner({ error, sinceMs }: { readonly error: CallError; re
             ? `Node ${context.node}, which serves this page, does not respond.`
             : sentence(error.message)}
         </strong>{" "}
-        You see the state of {clockText(sinceMs, context.zone)}, {ageText(nowMs - sinceMs)} ago. The page continues by
-        itself when the node is back.
+        You see the state of {clockText(sinceMs, context.zone)}, {ageText(nowMs - sinceMs)} ago.{" "}
+        {isLeaving
+          ? "The node was being removed from the cluster, and a removed node does not come back."
+          : "The page continues by itself, unless the node was removed from the cluster."}
       </p>
       {others.length > 0 && (
         <p class="row">
@@ -40,8 +43,15 @@ export function OutageBanner({ error, sinceMs }: { readonly error: CallError; re
               currentTarget.href = url + fragment();
             };
             return (
-              <a key={address.node} class="button" href={url + fragment()} onClick={update}>
-                Continue on node {address.node}
+              <a
+                key={address.node}
+                class={address.state === "up" ? "button" : "button quiet"}
+                href={url + fragment()}
+                onClick={update}
+              >
+                {address.state === "up"
+                  ? `Continue on node ${address.node}`
+                  : `Try node ${address.node}, which was ${address.state}`}
               </a>
             );
           })}

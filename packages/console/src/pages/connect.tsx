@@ -1,6 +1,6 @@
 /* How to connect programs to this cluster, and what has become of their writes. */
 
-import type { AdvisedEvents, ProtocolsReport } from "@ringtide/proto";
+import type { AdvisedEvents, ProtocolsReport, RejectedUnit } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { report } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
@@ -16,6 +16,9 @@ export function ConnectPage(): JSX.Element {
   const login = useConsole();
   const named = useRoute().parameters.get("program");
   const program = PROGRAMS.find((each) => each === named) ?? "curl";
+  const usable = login.nodes.filter(({ state }) => state === "up");
+  const omitted = usable.length === 0 ? [] : login.nodes.filter((node) => !usable.includes(node));
+  const steps = stepsOf(program, omitted.length === 0 ? login : { ...login, nodes: usable });
   return (
     <>
       <Notice tone="info">
@@ -30,7 +33,12 @@ export function ConnectPage(): JSX.Element {
             onChange={(chosen) => replaceRoute("connect", { program: chosen })}
           />
         </div>
-        {stepsOf(program, login).map(([instruction, text]) => (
+        {omitted.length > 0 && (
+          <Notice tone="info">
+            The examples leave out {omitted.map(({ node, state }) => `node ${node} (${state})`).join(", ")}.
+          </Notice>
+        )}
+        {steps.map(([instruction, text]) => (
           <div key={instruction} class="step">
             <p>{instruction}</p>
             <Code text={text} />
@@ -58,7 +66,46 @@ const PROTOCOLS: Readonly<Record<string, readonly [title: string, unit?: string]
 };
 
 const titleOf = (protocol: string): string => PROTOCOLS[protocol]?.[0] ?? protocol;
-const sumOf = (events: readonly AdvisedEvents[]): number => events.reduce((sum, { count }) => sum + count, 0);
+const unitOf = (protocol: string): string | undefined => PROTOCOLS[protocol]?.[1];
+
+function sumOf(events: readonly AdvisedEvents[], key: "count" | RejectedUnit): number {
+  return events.reduce((sum, each) => sum + (each[key] ?? 0), 0);
+}
+
+function requestsOf(refused: readonly AdvisedEvents[]): number {
+  return sumOf(refused, "count") - sumOf(refused, "points") - sumOf(refused, "unreadable");
+}
+
+/** Nobody knows how many points such input had. */
+function unreadableText(protocol: string, count: number): string {
+  if (protocol === "line") return counted(count, "unreadable line");
+  return counted(count, "unreadable message or part", "unreadable messages or parts");
+}
+
+function rejectedCell({ protocol, refused }: Totals): JSX.Element | string {
+  // The errors of the other protocols count as refused requests.
+  if (unitOf(protocol) !== "point") return "–";
+  const unreadable = sumOf(refused, "unreadable");
+  return (
+    <>
+      {counted(sumOf(refused, "points"), "point")}
+      {unreadable > 0 && <small>and {unreadableText(protocol, unreadable)}</small>}
+    </>
+  );
+}
+
+function countCell(reason: Reason): JSX.Element | string {
+  const { protocol, count, points = 0, unreadable = 0, isRefused } = reason;
+  if (!isRefused) return countText(count);
+  const requests = requestsOf([reason]);
+  return (
+    <>
+      {points > 0 && <div>{counted(points, "point")}</div>}
+      {unreadable > 0 && <div>{unreadableText(protocol, unreadable)}</div>}
+      {requests > 0 && <div>{counted(requests, "request")}</div>}
+    </>
+  );
+}
 
 type Totals = ProtocolsReport["protocols"][number];
 
@@ -67,15 +114,16 @@ const TOTAL_COLUMNS: readonly TableColumn<Totals>[] = [
   {
     title: "Written",
     kind: "number",
-    cell: ({ protocol, points }) => (points === 0 ? "–" : counted(points, PROTOCOLS[protocol]?.[1] ?? "point")),
+    cell: ({ protocol, points }) => (points === 0 ? "–" : counted(points, unitOf(protocol) ?? "point")),
   },
+  { title: "Rejected", kind: "number", cell: rejectedCell },
+  { title: "Refused requests", kind: "number", cell: ({ refused }) => countText(requestsOf(refused)) },
+  { title: "Adjusted", kind: "number", cell: ({ adjusted }) => countText(sumOf(adjusted, "count")) },
   {
     title: "Last write",
     kind: "number",
     cell: ({ writtenAgoMs }) => (writtenAgoMs === undefined ? "–" : `${ageText(writtenAgoMs)} ago`),
   },
-  { title: "Rejected", kind: "number", cell: ({ refused }) => countText(sumOf(refused)) },
-  { title: "Adjusted", kind: "number", cell: ({ adjusted }) => countText(sumOf(adjusted)) },
 ];
 
 type Reason = AdvisedEvents & { readonly protocol: string; readonly isRefused: boolean };
@@ -102,7 +150,7 @@ const REASON_COLUMNS: readonly TableColumn<Reason>[] = [
       </>
     ),
   },
-  { title: "Count", kind: "number", cell: ({ count }) => countText(count) },
+  { title: "Count", kind: "number", cell: countCell },
   { title: "Last", kind: "number", cell: ({ agoMs, node }) => `${ageText(agoMs)} ago on node ${node}` },
 ];
 

@@ -27,13 +27,14 @@ const COLUMNS: readonly TableColumn<Deletion>[] = [
     ),
   },
   { title: "User", cell: ({ user }) => user },
-  { title: "Time", cell: ({ time }) => timeText(time) },
-  { title: "Kept until", cell: ({ keptUntil }) => timeText(keptUntil) },
+  { title: "Time", kind: "number", cell: ({ time }) => timeText(time) },
+  { title: "Kept until", kind: "number", cell: ({ keptUntil }) => timeText(keptUntil) },
   { title: "State", cell: ({ state }) => <Badge tone={TONES[state] ?? "neutral"}>{state}</Badge> },
 ];
 
+/** `2026-01-01 00:00 +01:00`. */
 function timeText(timestamp: string): string {
-  return timestamp.slice(0, "2026-01-01T00:00".length).replace("T", " ");
+  return timestamp.replace(/T(\d\d:\d\d)[\d:.]*/, " $1 ").replace("Z", "UTC");
 }
 
 function deletionOf(row: Row): Deletion {

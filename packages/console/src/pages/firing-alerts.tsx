@@ -5,7 +5,7 @@ import { useMemo } from "preact/hooks";
 import { type Polled, usePoll } from "../api/poll.ts";
 import { querySql, type TextRow, textRows } from "../api/sql.ts";
 import { useConsole } from "../ui/context.ts";
-import { clockText, counted } from "../ui/format.ts";
+import { clockText, compareNames, counted, roundedNumbers } from "../ui/format.ts";
 import { Badge, Card, Loaded, Notes } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
@@ -39,6 +39,14 @@ export function instanceKey(row: TextRow): string {
   return JSON.stringify([row("name"), row("instance")]);
 }
 
+export function compareInstances(a: TextRow, b: TextRow): number {
+  return compareNames(a("name"), b("name")) || compareNames(a("instance"), b("instance"));
+}
+
+export function valuesColumn(title: string): TableColumn<TextRow> {
+  return { title, kind: "wide", cell: (row) => <code>{roundedNumbers(row("values"))}</code> };
+}
+
 export function timeColumn(title: string, column: string, zone: string): TableColumn<TextRow> {
   return { title, cell: (row) => clockText(Date.parse(row(column)), zone) };
 }
@@ -62,10 +70,13 @@ export function FiringTable({ list: { rows, notes }, limit, lastColumn }: Firing
     { title: "Alert", cell: name },
     timeColumn("Since", "since", zone),
     INSTANCE_COLUMN,
-    { title: "Values when it fired", kind: "wide", cell: (row) => <code>{row("values")}</code> },
+    valuesColumn("Values when it fired"),
     ...(lastColumn === undefined ? [] : [lastColumn]),
   ];
-  const newest = useMemo(() => rows.toSorted((a, b) => Date.parse(b("since")) - Date.parse(a("since"))), [rows]);
+  const newest = useMemo(
+    () => rows.toSorted((a, b) => Date.parse(b("since")) - Date.parse(a("since")) || compareInstances(a, b)),
+    [rows],
+  );
   if (rows.length === 0 && notes.length === 0) return <p class="muted">No alert is firing.</p>;
   return (
     <div class="stack alert-list">

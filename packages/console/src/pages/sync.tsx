@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { nodetool, shellWord } from "../ui/commands.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
-import { ageText, bytesText, counted, sentence } from "../ui/format.ts";
+import { ageText, bytesText, clockText, counted, sentence } from "../ui/format.ts";
 import { Badge, Card, Notice, type Tone } from "../ui/parts.tsx";
 import { Table, type TableColumn } from "../ui/table.tsx";
 
@@ -71,9 +71,10 @@ export function Sync({ report: { copies, sources, troubles } }: { readonly repor
   const login = useConsole();
   return (
     <Card title="Sync">
-      {troubles.map(({ node, centre, text, code }) => (
+      {troubles.map(({ node, centre, text, code, atMs }) => (
         <Notice key={`${node} ${centre}`} tone="bad">
-          Node {node} cannot send to {centre}. {sentence(text)} <code>{code}</code>
+          Node {node} could not send to {centre}
+          {atMs !== undefined && ` at ${clockText(atMs, login.zone)}`}. {sentence(text)} <code>{code}</code>
         </Notice>
       ))}
       {copies.length > 0 && <Table label="Sync targets" columns={TARGET_COLUMNS} rows={copies} />}

@@ -7,7 +7,7 @@ import { usePoll } from "../api/poll.ts";
 import { commandLine, nodetool } from "../ui/commands.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
-import { ageText, bytesText, clockText, counted, countText, sentence } from "../ui/format.ts";
+import { ageText, bytesText, clockText, compareNames, counted, countText, sentence } from "../ui/format.ts";
 import { Badge, Card, Loaded, Notice, Progress, type Tone } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
@@ -90,15 +90,25 @@ type ContinuousQuery = ConsoleTasks["continuousQueries"][number];
 
 const QUERY_TONES: Readonly<Record<string, Tone>> = { active: "good", waiting: "neutral", "standing still": "bad" };
 
+/** An error stays after the query has recovered. */
+function LastError({ query: { error, errorMs } }: { readonly query: ContinuousQuery }): JSX.Element {
+  const { zone } = useConsole();
+  return (
+    <small>
+      Last error{errorMs !== undefined && `, at ${clockText(errorMs, zone)}`}: {error}
+    </small>
+  );
+}
+
 const QUERY_COLUMNS: readonly TableColumn<ContinuousQuery>[] = [
   { title: "Name", cell: ({ name }) => <strong class="text">{name}</strong> },
   {
     title: "Statement",
     kind: "wide",
-    cell: ({ sql, error }) => (
+    cell: (query) => (
       <>
-        <span class="statement">{sql}</span>
-        {error !== undefined && <small>Last error: {error}</small>}
+        <span class="statement">{query.sql}</span>
+        {query.error !== undefined && <LastError query={query} />}
       </>
     ),
   },
@@ -116,7 +126,11 @@ function ContinuousQueries({ queries }: { readonly queries: readonly ContinuousQ
   return (
     <Card title="Continuous queries">
       {queries.length > 0 ? (
-        <Table label="Continuous queries" columns={QUERY_COLUMNS} rows={queries} />
+        <Table
+          label="Continuous queries"
+          columns={QUERY_COLUMNS}
+          rows={queries.toSorted((a, b) => compareNames(a.name, b.name))}
+        />
       ) : (
         <p class="muted">
           None. A continuous query keeps aggregates up to date, such as hourly means.{" "}
@@ -161,7 +175,11 @@ function Subscriptions({ tasks: { subscriptions, nowMs } }: { readonly tasks: Co
   return (
     <Card title="Subscriptions">
       {subscriptions.length > 0 ? (
-        <Table label="Subscriptions" columns={subscriptionColumns(nowMs)} rows={subscriptions} />
+        <Table
+          label="Subscriptions"
+          columns={subscriptionColumns(nowMs)}
+          rows={subscriptions.toSorted((a, b) => compareNames(a.name, b.name))}
+        />
       ) : (
         <p class="muted">
           None. A subscription lets a program fetch all new, late and deleted rows.{" "}

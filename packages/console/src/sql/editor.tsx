@@ -79,7 +79,8 @@ async function completionsOf(workspace: Workspace, context: CompletionContext): 
   context.addEventListener("abort", () => abort.abort());
   const body = { text: state.doc.toString(), at: pos };
   const answer = await ask<EditorCompletions>(workspace, "complete", body, abort.signal);
-  if (answer === undefined) return null;
+  // After a click on Run, the list would stay over the text.
+  if (answer === undefined || context.view?.hasFocus === false) return null;
   const { from, options, note } = answer;
   if (note !== undefined) workspace.say(sentence(note));
   const typed = state.sliceDoc(from, pos);

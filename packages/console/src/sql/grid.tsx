@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Cell, Column, Row } from "../api/sql.ts";
 import { CopyButton, copy } from "../ui/copy.tsx";
-import { countText } from "../ui/format.ts";
+import { countText, roundedNumbers } from "../ui/format.ts";
 
 const ROW_PX = 26;
 const HEADER_PX = 44;
@@ -97,7 +97,7 @@ function moved(event: KeyboardEvent, [row, column]: Place, pageRows: number): Pl
 
 function Value({ cell, isWhole }: { readonly cell: Cell | undefined; readonly isWhole?: true }): JSX.Element {
   if (cell === null || cell === "") return <i>{cell === null ? "no value" : "empty text"}</i>;
-  const text = textOf(cell);
+  const text = typeof cell === "number" && !isWhole ? roundedNumbers(textOf(cell)) : textOf(cell);
   return <>{isWhole ? text : text.slice(0, 4 * MAX_CHARACTERS).replaceAll(/\r?\n/g, "↵")}</>;
 }
 

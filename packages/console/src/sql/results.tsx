@@ -9,11 +9,11 @@ import { ResultPlot } from "../plot/result-plot.tsx";
 import { useWindows } from "../plot/windows.ts";
 import { Download } from "../ui/download.tsx";
 import { bytesText, counted, durationText, sentence } from "../ui/format.ts";
-import { Choice, Empty, Loading, Notes, Notice } from "../ui/parts.tsx";
+import { Choice, Empty, ErrorCode, Loading, Notes, Notice } from "../ui/parts.tsx";
 import { Grid } from "./grid.tsx";
 import { withoutPasswords } from "./passwords.ts";
 import { Plan } from "./plan.tsx";
-import { isOutcomeUnknown, MAX_BYTES, MAX_ROWS, problemOf, type Result, type Run, type Step } from "./run.ts";
+import { isOutcomeUnknown, MAX_BYTES, MAX_ROWS, problemOf, type Result, type Run, rangeOf, type Step } from "./run.ts";
 import type { Tab, Workspace } from "./workspace.ts";
 
 type View = NonNullable<Tab["view"]>;
@@ -105,7 +105,9 @@ export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
             }}
           />
         )}
-        {hasTable && kind !== "change" && <Download key={step.sql} sql={step.sql} zone={run.request.zone} />}
+        {hasTable && kind !== "change" && (
+          <Download key={result.startMs} sql={step.sql} zone={run.request.zone} range={() => rangeOf(result)} />
+        )}
       </div>
       <Messages run={run} step={step} />
       {hasTable && (
@@ -127,12 +129,12 @@ function NoResult({ run: { error, isRunning, total } }: { readonly run: Run }): 
   if (error !== undefined)
     return (
       <Notice tone="bad" role="alert">
-        Nothing was run. {sentence(error.message)}
+        Nothing was run. {sentence(error.message)} <ErrorCode error={error} />
       </Notice>
     );
   return (
     <Empty icon="sql" title="Nothing was run">
-      {total === 0 ? "The text or the selection has no statement." : "Stopped before the first statement."}
+      {total === 0 ? "There is no statement at the cursor or in the selection." : "Stopped before the first statement."}
     </Empty>
   );
 }
@@ -165,7 +167,7 @@ function Messages({ run, step }: StepProps): JSX.Element {
       {error !== undefined && (
         <Notice tone="bad" role="alert">
           {problem !== undefined && <strong>Line {text.slice(0, problem.from).split("\n").length}: </strong>}
-          {sentence(problem?.message ?? error.message)} <code>{error.code}</code>
+          {sentence(problem?.message ?? error.message)} <ErrorCode error={error} />
         </Notice>
       )}
       {isOutcomeUnknown(step) && (
@@ -184,8 +186,7 @@ function Messages({ run, step }: StepProps): JSX.Element {
           was ended there. Download CSV to get all rows.
         </Notice>
       )}
-      <Notes notes={[...(summary?.notes ?? []), ...others.slice(0, 3)]} />
-      {others.length > 3 && <p class="muted">Other statements have {counted(others.length - 3, "more note")}.</p>}
+      <Notes notes={[...(summary?.notes ?? []), ...others]} />
     </>
   );
 }

@@ -1,8 +1,9 @@
 /* Runs the statements of a tab one after the other, and keeps their results. */
 
-import type { EditorDeletion, EditorProblem, EditorStatement, EditorStatements } from "@ringtide/proto";
+import type { DownloadRange, EditorDeletion, EditorProblem, EditorStatement, EditorStatements } from "@ringtide/proto";
 import { asCallError, type CallError, call, UNREACHABLE } from "../api/calls.ts";
 import { type Column, type Row, type Summary, streamSql } from "../api/sql.ts";
+import { hasTimeAxis } from "../plot/result-bars.ts";
 import { NO_PASSWORD } from "./passwords.ts";
 
 export const MAX_ROWS = 100_000;
@@ -28,6 +29,8 @@ export interface Result {
   readonly startMs: number;
   elapsedMs?: number;
   summary?: Summary | undefined;
+  /** See `ResultPart`. */
+  now?: string | undefined;
   error?: CallError;
 }
 
@@ -96,7 +99,7 @@ export class Run {
       this.total = statements.length;
       for (const statement of statements) {
         const sql = body.text.slice(statement.from, statement.to);
-        if (statement.deletesAll === true && !(await this.#confirm(sql, signal))) break;
+        if (statement.isDeletion === true && !(await this.#confirm(sql, signal))) break;
         const step = { ...statement, from: base + statement.from, to: base + statement.to, sql, result: newResult() };
         this.steps.push(step);
         remember(statement.masked?.replace(/'\*\*\*'$/, NO_PASSWORD) ?? sql);
@@ -154,6 +157,7 @@ export class Run {
         for (const row of part.rows.slice(0, room)) result.count = result.rows.push(row);
         result.columns = part.columns;
         result.summary = part.summary;
+        result.now = part.now;
         result.bytes += part.bytes;
         if (part.rows.length > room || (result.bytes >= MAX_BYTES && part.summary === undefined)) {
           state = "capped";
@@ -194,6 +198,14 @@ export class Run {
 
 function newResult(): Result {
   return { state: "running", columns: [], rows: [], count: 0, bytes: 0, startMs: performance.now() };
+}
+
+/** Returns the range with which a download repeats the result. */
+export function rangeOf({ state, columns, rows, count, now }: Result): DownloadRange {
+  if (now === undefined) return {};
+  if (state !== "done" || rows.length < count || !hasTimeAxis(columns)) return { now };
+  const newestMs = rows.reduce((newest, [time]) => Math.max(newest, Date.parse(String(time))), 0);
+  return Number.isNaN(newestMs) ? { now } : { now, newestMs };
 }
 
 export function isOutcomeUnknown({ kind, result: { state, error } }: Step): boolean {

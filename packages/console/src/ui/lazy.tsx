@@ -34,7 +34,7 @@ export function lazy<Props extends object>(
     if (loaded !== "failed") return <loaded.View {...props} />;
     return (
       <Empty icon="warning" title={`${subject} could not be loaded`}>
-        <p>{isConnected ? "Reload the page." : "It loads when the node is back."} Your SQL tabs are kept.</p>
+        <p>{isConnected ? "Reload the page." : "It loads if the node comes back."} Your SQL tabs are kept.</p>
       </Empty>
     );
   };

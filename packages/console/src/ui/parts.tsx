@@ -1,10 +1,11 @@
 /* The small building blocks of all pages. */
 
 import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import { type CallError, UNREACHABLE } from "../api/calls.ts";
 import type { Polled } from "../api/poll.ts";
 import { useConsole } from "./context.ts";
-import { clockText, sentence } from "./format.ts";
+import { clockText, counted, sentence } from "./format.ts";
 import { Icon, type IconName } from "./icon.tsx";
 
 export type Tone = "good" | "warning" | "bad" | "info" | "neutral";
@@ -48,10 +49,34 @@ export function Notice({
   );
 }
 
+/** After this time, an error may no longer be true. */
+const RECENT_ERROR_MS = 5000;
+
+/** The code of an error. One that stays on the page also says when it happened. */
+export function ErrorCode({ error }: { readonly error: CallError }): JSX.Element {
+  const { zone } = useConsole();
+  const [old, setOld] = useState<CallError | undefined>(undefined);
+  useEffect(() => {
+    const timer = setTimeout(() => setOld(error), error.atMs + RECENT_ERROR_MS - Date.now());
+    return () => clearTimeout(timer);
+  }, [error]);
+  return (
+    <>
+      <code>{error.code}</code>
+      {old === error && (
+        <span class="muted" aria-live="off">
+          {" "}
+          at {new Date(error.atMs).toLocaleString("sv-SE", { timeZone: zone })}
+        </span>
+      )}
+    </>
+  );
+}
+
 export function ErrorNotice({ error }: { readonly error: CallError }): JSX.Element {
   return (
     <Notice tone="bad" role="alert">
-      <span class="message">{sentence(error.message)}</span> <code>{error.code}</code>
+      <span class="message">{sentence(error.message)}</span> <ErrorCode error={error} />
     </Notice>
   );
 }
@@ -72,15 +97,25 @@ export function HintText({ hint }: { readonly hint: string }): JSX.Element {
   );
 }
 
+const SHOWN_NOTES = 3;
+
 /** The notes of a result or report: what the node left out or guessed. */
 export function Notes({ notes }: { readonly notes: readonly string[] }): JSX.Element {
+  const notices = notes.map((note) => (
+    <Notice key={note} tone={isHint(note) ? "warning" : "info"}>
+      {isHint(note) ? <HintText hint={note} /> : sentence(note)}
+    </Notice>
+  ));
+  const more = notices.splice(SHOWN_NOTES);
   return (
     <>
-      {notes.map((note) => (
-        <Notice key={note} tone={isHint(note) ? "warning" : "info"}>
-          {isHint(note) ? <HintText hint={note} /> : sentence(note)}
-        </Notice>
-      ))}
+      {notices}
+      {more.length > 0 && (
+        <details class="more-notes">
+          <summary>{counted(more.length, "more note")}</summary>
+          {more}
+        </details>
+      )}
     </>
   );
 }

@@ -30,7 +30,7 @@ export function href(page: PageName, parameters?: Parameters): string {
 
 /** Changes the route without adding to the browser's history. */
 export function replaceRoute(page: PageName, parameters?: Parameters): void {
-  history.replaceState(null, "", href(page, parameters));
+  history.replaceState(history.state, "", href(page, parameters));
   dispatchEvent(new Event("hashchange"));
 }
 
@@ -42,6 +42,27 @@ export function isWall({ page, parameters }: Route): boolean {
 function currentRoute(): Route {
   const [, page = "", query = ""] = /^#\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   return { page, parameters: new URLSearchParams(query) };
+}
+
+/** Undefined while nobody is logged in. */
+let routeUser: string | undefined;
+
+/**
+ * The parameters of a route name series and statements. Each entry of the browser's history therefore records its user,
+ * and loses its parameters when somebody else sees it, also through the Back button.
+ */
+function claimRoute(): void {
+  const owner: unknown = history.state ?? undefined;
+  if (owner === routeUser) return;
+  history.replaceState(routeUser, "", owner === undefined ? undefined : `#/${currentRoute().page}`);
+}
+
+/** Call it before the user's pages read the route. */
+export function setRouteUser(user: string | undefined): void {
+  routeUser = user;
+  claimRoute();
+  // Only the first call adds the listener, which therefore runs before those of the pages.
+  addEventListener("hashchange", claimRoute);
 }
 
 export function useRoute(): Route {

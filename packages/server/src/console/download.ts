@@ -1,12 +1,16 @@
 /* Saves a result as a file. A browser's download cannot carry the console's header, so it gets a one-time URL. */
 
-import { assert, hasCode, RingtideError } from "@ringtide/common";
-import type { HttpRequest, UserRoute } from "@ringtide/http";
+import { assert, hasCode, RingtideError, ticksOf } from "@ringtide/common";
+import type { HttpRequest, HttpResponse, UserRoute } from "@ringtide/http";
 import type { ConsoleDownload, JsonObject } from "@ringtide/proto";
+import { earlier, later, withinRange } from "@ringtide/query";
 import type { Caller, EndpointHost, Principal, ServingNode } from "@ringtide/session";
+import { callsIn, isAggregate, type SelectStatement, type Statement } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
-import { prepareDownload, SqlRoute } from "../sql-route/sql-route.ts";
+import { parseDownload, requireFit, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
+import { DownloadStates } from "./download-states.ts";
 import { catchUpAfterAbsence, loggedIn } from "./login.ts";
 
 const TICKET_MS = 30_000;
@@ -29,7 +33,8 @@ export class Downloads {
   readonly #host: EndpointHost;
   readonly #sql: SqlRoute;
   readonly #tickets = new Map<string, Ticket>();
-  readonly #started = new WeakMap<HttpRequest, SqlRequest>();
+  readonly #started = new WeakMap<HttpRequest, JsonObject>();
+  readonly #states = new DownloadStates();
 
   constructor(host: EndpointHost) {
     this.#host = host;
@@ -50,34 +55,46 @@ export class Downloads {
       logIn: async (request) => {
         const node = this.#host.serving();
         await catchUpAfterAbsence(node, this.#host);
-        const { principal, fields } = await this.#redeem(request.query.get("ticket") ?? "", node);
+        const { principal, fields } = await this.#redeem(ticketOf(request), node);
         // Another node may have prepared it for a login that this one does not know yet.
         if (!isCurrent(node, principal)) await node.sessions.catchUpForToken();
         if (!isCurrent(node, principal)) throw loginEnded();
-        this.#started.set(request, requestOf(fields));
+        this.#started.set(request, fields);
         return loggedIn(node, principal);
       },
-      handle: async (request, caller) => {
-        const asked = this.#started.get(request);
-        assert(asked !== undefined, "the login has redeemed the ticket");
-        // As a GET, it runs only a statement that changes nothing.
-        const response = await this.#sql.run(asked, request, caller, undefined);
-        const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
-        const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
-        return { ...response, headers: { ...response.headers, ...attachment } };
-      },
+      handle: (request, caller) => this.#states.follow(ticketOf(request), caller, () => this.#send(request, caller)),
       // Status 401 would open the browser's own login dialog.
       errorResponse: (error, status) => errorResponse(error, status === 401 ? 403 : status),
     };
-    return [prepare, stream];
+    const state: UserRoute<Caller> = {
+      path: `${path}-state`,
+      methods: ["POST"],
+      handle: async (request, caller) => {
+        const id = String((await bodyOf(request, MAX_BODY_BYTES))["ticket"]);
+        const isWaiting = (this.#tickets.get(id)?.untilMs ?? 0) > this.#host.clock.monotonicMs();
+        return jsonResponse(isWaiting ? { state: "running" } : await this.#states.find(id, caller));
+      },
+      errorResponse,
+    };
+    return [prepare, stream, state];
+  }
+
+  async #send(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
+    const fields = this.#started.get(request);
+    assert(fields !== undefined, "the login has redeemed the ticket");
+    const { asked, statement } = await queryOf(fields, request, caller);
+    const response = await this.#sql.run(asked, request, caller, statement);
+    const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
+    const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
+    return { ...response, headers: { ...response.headers, ...attachment } };
   }
 
   async #prepare(request: HttpRequest, caller: Caller): Promise<ConsoleDownload> {
     const { clock, random } = this.#host;
     const { principal } = caller;
     const fields = await bodyOf(request, MAX_BODY_BYTES);
-    // The page can show an error of this call, but not one of the download itself.
-    await prepareDownload(requestOf(fields), request, caller);
+    const { asked, statement } = await queryOf(fields, request, caller);
+    await requireFit(statement, asked, request, caller);
     const nowMs = clock.monotonicMs();
     for (const [id, { untilMs }] of this.#tickets) if (untilMs <= nowMs) this.#tickets.delete(id);
     const own = [...this.#tickets.values()].filter((ticket) => ticket.principal.name === principal.name);
@@ -87,7 +104,7 @@ export class Downloads {
     const id = `${self}.${Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url")}`;
     this.#tickets.set(id, { principal, fields, untilMs: nowMs + TICKET_MS });
     consoleCalls.handle(CALL, async (other: string) => this.#take(other, caller.node));
-    return { url: `console/download?ticket=${id}` };
+    return { ticket: id, url: `console/download?ticket=${id}` };
   }
 
   /** A ticket begins with the node that holds it. A load balancer may send the download to another one. */
@@ -110,8 +127,35 @@ export class Downloads {
   }
 }
 
-function requestOf(fields: JsonObject): SqlRequest {
-  return requestOfFields(fields["format"] === "xlsx" ? fields : { ...fields, format: "csv", for_spreadsheets: true });
+function ticketOf({ query }: HttpRequest): string {
+  return query.get("ticket") ?? "";
+}
+
+async function queryOf(
+  { now, newestMs, ...fields }: JsonObject,
+  request: HttpRequest,
+  caller: Caller,
+): Promise<{ readonly asked: SqlRequest; readonly statement: Statement }> {
+  const given = requestOfFields(
+    fields["format"] === "xlsx" ? fields : { ...fields, format: "csv", for_spreadsheets: true },
+  );
+  const statement = await parseDownload(given, request, caller);
+  if (now === undefined) return { asked: given, statement };
+  const isTime = typeof now === "string" && /^\d{1,19}$/.test(now) && BigInt(now) <= MAX_TIME;
+  if (!isTime || !(newestMs === undefined || Number.isSafeInteger(newestMs)))
+    throw new RingtideError("REQUEST_INVALID", "now must be a string with a time in ticks, and newestMs an integer");
+  const asked = { ...given, now: BigInt(now) };
+  if (newestMs === undefined || statement.kind !== "select" || !listsPoints(statement)) return { asked, statement };
+  // An open range would also get the rows that have arrived since. Those that the page shows may be in the future.
+  const newest = ticksOf(Number(newestMs) + 1, caller.node.cluster.record.precision) - 1n;
+  const where = withinRange(statement.where, { from: MIN_TIME, to: earlier(later(asked.now, newest), MAX_TIME) });
+  return { asked, statement: { ...statement, where } };
+}
+
+/** True if the rows have the times of their points, so that no point behind the newest row affects the result. */
+function listsPoints({ last, subquery, items, fill, offset }: SelectStatement): boolean {
+  if (last || subquery !== undefined || fill.length > 0 || offset > 0) return false;
+  return !items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
 }
 
 function loginEnded(): RingtideError {

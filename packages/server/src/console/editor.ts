@@ -1,10 +1,10 @@
 /* Splits, checks and completes the text of the console's SQL editor, so that the browser needs no parser. */
 
-import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, trimSql } from "@ringtide/common";
+import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, SqlScanner, trimSql } from "@ringtide/common";
 import type { EditorCompletions, EditorDeletion, EditorStatement, EditorStatements } from "@ringtide/proto";
 import { noteText } from "@ringtide/query";
 import { changesNothing } from "@ringtide/session";
-import { complete, findStatements, mayNeedConfirmation, warningBefore, withoutPasswords } from "@ringtide/sql";
+import { complete, findStatements, isDeletion, warningBefore, withoutPasswords } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 import type { ConsoleCall, ConsoleRequest } from "./call.ts";
 
@@ -49,15 +49,31 @@ function rangesOf(text: string): Range[] {
   return statements.map(({ text: { length }, offset }) => ({ from: offset, to: offset + length }));
 }
 
-/** A cursor between statements belongs to the previous one, unless it is in the indent or comment of the next. */
+/**
+ * Returns the statement that contains the cursor, or that only white space separates from it. In or behind a comment
+ * outside the statements there is none: the comment may be a disabled statement, and its neighbor a deletion.
+ */
 function rangeAt(text: string, at: number): Range[] {
   const ranges = rangesOf(text);
   const index = ranges.findLastIndex(({ from }) => from <= at);
-  const gap = text.slice(ranges[index]?.to ?? 0, at);
-  const lineStart = text.lastIndexOf("\n", at - 1) + 1;
-  const isBelow = gap.includes("\n", gap.indexOf(";")) && /^[ \t]*\S/.test(text.slice(lineStart));
-  const range = ((index < 0 || isBelow) && ranges[index + 1]) || ranges[index];
-  return range === undefined ? [] : [range];
+  const previous = ranges[index];
+  const next = ranges[index + 1];
+  const lineStart = text.slice(0, at).lastIndexOf("\n") + 1;
+  if (next !== undefined) {
+    const isInIndent = /^[ \t]*$/.test(text.slice(lineStart, next.from));
+    if (isInIndent || text.slice(0, next.from).trim() === "") return [next];
+  }
+  if (previous === undefined) return [];
+  const end = endOfLastToken(text, previous);
+  const [restOfLine = ""] = lineStart > end ? text.slice(at, next?.from).split("\n", 1) : [];
+  return /^[\s;]*$/.test(text.slice(end, at) + restOfLine) ? [previous] : [];
+}
+
+/** A range includes the comments between its last token and its semicolon. */
+function endOfLastToken(text: string, { from, to }: Range): number {
+  let end = 0;
+  for (const scanner = new SqlScanner(text.slice(from, to), { isScript: true }); scanner.next(); ) end = scanner.end;
+  return from + end;
 }
 
 async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> {
@@ -81,7 +97,7 @@ async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> 
         ...range,
         kind: use,
         ...("password" in statement && { masked: withoutPasswords(sql) }),
-        ...(mayNeedConfirmation(statement) && { deletesAll: true }),
+        ...(isDeletion(statement) && { isDeletion: true }),
       });
     } catch (error) {
       if (!(error instanceof RingtideError) || typeof error.details["offset"] !== "number") throw error;

@@ -1,6 +1,7 @@
 import type { Route } from "@ringtide/http";
 import type { Caller, EndpointHost } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
+import { SAVE_ALERT_CALL } from "./alerts.ts";
 import { type ConsoleCall, callRoute } from "./call.ts";
 import { dashboardCalls } from "./dashboards/calls.ts";
 import { Downloads } from "./download.ts";
@@ -18,7 +19,12 @@ export function consoleRoutes(
   logins: ConsoleLogins,
   uploads: Uploads,
 ): readonly Route<Caller>[] {
-  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...dashboardCalls(host.calls), ...reportCalls()];
+  const calls: readonly ConsoleCall[] = [
+    ...EDITOR_CALLS,
+    SAVE_ALERT_CALL,
+    ...dashboardCalls(host.calls),
+    ...reportCalls(),
+  ];
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),

@@ -1,6 +1,6 @@
 /* What the console learns about its login. Every open tab polls this, so it does not depend on other nodes. */
 
-import type { EndpointAddresses, RunningCluster } from "@ringtide/cluster";
+import type { EndpointAddresses, NodeRecord, RunningCluster } from "@ringtide/cluster";
 import { type NodeId, sleep, VERSION } from "@ringtide/common";
 import type { ConsoleAddresses, ConsoleAlerts, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
@@ -40,7 +40,7 @@ export class SessionReports {
     const { cluster, sessions, config } = serving;
     await this.#refreshIfDue(serving);
     const monitor = sessions.may(principal, [{ privilege: "MONITOR" }]);
-    const nodes = cluster.members.map(({ id }) => this.#addressesOf(id));
+    const nodes = cluster.members.map((member) => this.#addressesOf(cluster, member));
     const login = {
       user: principal.name,
       hasPassword: principal.credential !== undefined,
@@ -56,9 +56,11 @@ export class SessionReports {
     return { release: VERSION, login };
   }
 
-  #addressesOf(node: NodeId): ConsoleAddresses {
+  #addressesOf({ peers }: RunningCluster, { id: node, isLeaving }: NodeRecord): ConsoleAddresses {
+    const isReached = peers.reaches(node, "meta") || peers.reaches(node, "data");
+    const state = !isReached ? "down" : isLeaving === true ? "leaving" : "up";
     const open = Object.entries(this.#ports.get(node) ?? {});
-    return { node, ports: Object.fromEntries(open.filter(([name]) => PORTS.some((port) => port === name))) };
+    return { node, state, ports: Object.fromEntries(open.filter(([name]) => PORTS.some((port) => port === name))) };
   }
 
   async #refreshIfDue({ cluster, clock }: Serving): Promise<void> {

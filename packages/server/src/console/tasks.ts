@@ -1,4 +1,5 @@
 import type { JobParts } from "@ringtide/cluster";
+import { msOfTicks } from "@ringtide/common";
 import type { ConsoleTasks } from "@ringtide/proto";
 import { exportsReport } from "../operator/exports.ts";
 import type { ClusterFacts } from "../operator/facts.ts";
@@ -21,10 +22,11 @@ export async function tasksReport(
     exports: exportsReport(facts),
     job: jobReportOf(jobs),
     subscriptions: sessions.subscriptions.reports(),
-    continuousQueries: states.map(({ name, sql, state, node, lagMs, error }) => ({
+    continuousQueries: states.map(({ name, sql, state, node, lagMs, error, errorAt }) => ({
       ...{ name, sql, state, lagMs },
       ...(node !== 0 && { node }),
       ...(error !== undefined && { error }),
+      ...(errorAt !== undefined && { errorMs: msOfTicks(errorAt, facts.precision) }),
     })),
   };
 }

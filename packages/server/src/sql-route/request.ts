@@ -46,6 +46,8 @@ export interface SqlRequest {
   /** 0 selects the node's default. */
   readonly timeoutMs: number;
   readonly forSpreadsheets: boolean;
+  /** The value of `now()`. Only a download of the console sets it. */
+  readonly now?: bigint;
 }
 
 /** Throws REQUEST_INVALID, naming the parameter, for anything that it would otherwise have to ignore. */

@@ -1,4 +1,4 @@
-import { RingtideError, randomId } from "@ringtide/common";
+import { isTransient, RingtideError, randomId } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
 import {
   type Caller,
@@ -7,33 +7,47 @@ import {
   type StatementResult,
   summaryOfStatement,
 } from "@ringtide/session";
-import type { Statement } from "@ringtide/sql";
+import type { InsertStatement, Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
 import { readRequest, type SqlRequest } from "./request.ts";
 import { type ResponseParts, responseOf } from "./response.ts";
 import { requireOneSheet, workbookResponse } from "./workbook.ts";
 
+/** Parses the statement of a download, and throws unless it only reads. */
+export async function parseDownload(
+  { sql, zone, timeoutMs, consistency }: SqlRequest,
+  { signal }: HttpRequest,
+  { node: { sessions }, principal }: Caller,
+): Promise<Statement> {
+  const session = sessions.requestSession({ session: 0, principal, zone });
+  const statement = await sessions.parse(session, sql, { consistency, timeoutMs, signal });
+  if (changesNothing(statement)) return statement;
+  throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
+}
+
 /**
- * Parses the statement of a download, and throws unless it only reads. For Excel, the result must fit on a sheet. That
- * runs the query an extra time, because a workbook that is already being sent has no place for an error message.
+ * Throws if the result does not fit the format. For Excel, that runs the query an extra time, because a workbook that
+ * is already being sent has no place for an error message.
  */
-export async function prepareDownload(
+export async function requireFit(
+  statement: Statement,
   asked: SqlRequest,
   { signal }: HttpRequest,
-  { node, principal }: Caller,
-): Promise<Statement> {
-  const { sessions, cluster } = node;
-  const { sql, timeoutMs, consistency } = asked;
+  { node: { sessions, cluster }, principal }: Caller,
+): Promise<void> {
+  if (asked.format !== "xlsx") return;
+  const { sql, timeoutMs, consistency, now } = asked;
   const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
-  const statement = await sessions.parse(session, sql, { consistency, timeoutMs, signal });
-  if (!changesNothing(statement))
-    throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
-  if (asked.format !== "xlsx") return statement;
-  const how = { sql, statementId: 1, numbering: undefined, timeoutMs, consistency, mixesDevices: true, signal };
+  const how = { sql, statementId: 1, numbering: undefined, timeoutMs, consistency, mixesDevices: true, now, signal };
   const result = await sessions.perform(session, statement, how);
   if (result.kind === "rows")
     await requireOneSheet(result, { ...asked, zone: session.zone, precision: cluster.record.precision });
-  return statement;
+}
+
+function pointsOf({ rows }: InsertStatement): number {
+  let points = 0;
+  for (const { values } of rows) for (const { kind } of values) if (kind !== "null") points++;
+  return points;
 }
 
 /** A session id and its last request number. One statement at a time uses them. */
@@ -49,6 +63,8 @@ export class SqlRoute implements UserRoute<Caller> {
   readonly #host: EndpointHost;
   /** Groups remember a limited number of session ids, so a statement continues the numbers of a finished one. */
   readonly #unusedNumbers: Numbers[] = [];
+  /** The INSERT of a request, whose points count as rejected if it fails. */
+  readonly #inserts = new WeakMap<HttpRequest, InsertStatement>();
 
   constructor(host: EndpointHost) {
     this.#host = host;
@@ -56,7 +72,8 @@ export class SqlRoute implements UserRoute<Caller> {
 
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
     const asked = await readRequest(request);
-    const prepared = asked.format === "xlsx" ? await prepareDownload(asked, request, caller) : undefined;
+    const prepared = asked.format === "xlsx" ? await parseDownload(asked, request, caller) : undefined;
+    if (prepared !== undefined) await requireFit(prepared, asked, request, caller);
     const sender = {
       user: caller.principal.name,
       protocol: "sql",
@@ -85,8 +102,10 @@ export class SqlRoute implements UserRoute<Caller> {
         return this.#needsPost(request);
       const sequence = ++numbers.sequence;
       const numbering = { sequence, acknowledged: sequence - 1, retry: false };
+      const now = asked.now ?? (isFromConsole(request) ? cluster.time.nowTicks() : undefined);
       const how = {
         sql,
+        now,
         statementId: 1,
         numbering,
         timeoutMs,
@@ -96,6 +115,7 @@ export class SqlRoute implements UserRoute<Caller> {
         takesSummary: true,
         signal,
       };
+      if (statement.kind === "insert") this.#inserts.set(request, statement);
       const result = await sessions.perform(session, statement, how);
       this.#countWritten(statement, result);
       const parts: ResponseParts = {
@@ -112,7 +132,7 @@ export class SqlRoute implements UserRoute<Caller> {
         sinceMs,
         statement.kind === "insert" ? statement.rows.length : 0,
       );
-      return response;
+      return now === undefined ? response : { ...response, headers: { ...response.headers, "ringtide-now": `${now}` } };
     } finally {
       this.#unusedNumbers.push(numbers);
     }
@@ -132,9 +152,7 @@ export class SqlRoute implements UserRoute<Caller> {
   #countWritten(statement: Statement, { expired }: StatementResult): void {
     if (statement.kind !== "insert") return;
     const { protocols } = this.#host;
-    let points = 0;
-    for (const { values } of statement.rows) for (const { kind } of values) if (kind !== "null") points++;
-    protocols.written("sql", points);
+    protocols.written("sql", pointsOf(statement));
     if (expired !== undefined) protocols.adjusted("sql", "expired", expired.rows, `rows of ${statement.device}`);
   }
 
@@ -142,9 +160,12 @@ export class SqlRoute implements UserRoute<Caller> {
     const { calls, protocols } = this.#host;
     calls.failed(error);
     // The protocol counters help to find misconfigured programs. A user of the console has seen the error.
-    if (isFromConsole(request)) return;
+    if (isFromConsole(request) || error.code === "QUERY_CANCELLED") return;
     // The later lines of a message quote the statement.
     const [example = ""] = error.message.split("\n", 1);
-    if (error.code !== "QUERY_CANCELLED") protocols.refused("sql", error.code, 1, example);
+    const insert = this.#inserts.get(request);
+    const points = insert === undefined || isTransient(error) ? 0 : pointsOf(insert);
+    if (points > 0) protocols.refused("sql", error.code, points, example, [], "points");
+    else protocols.refused("sql", error.code, 1, example);
   }
 }
