@@ -483,6 +483,17 @@ describe("late points", () => {
     expect(after["checked since"]).toBe(before["checked since"]);
   });
 
+  it("fire if they arrive while no node runs the rule", async () => {
+    const at = await watching(LOW, { nodes: 3 });
+    await at.wait(40);
+    const { node: runner } = await at.show();
+    at.cluster.nodes.find(({ node }) => node?.cluster.self === runner)?.kill();
+    // The saved progress has passed all windows of this point, so no repeated run sees it.
+    await at.send("tank", [30, 1]);
+    await at.wait(30);
+    expect(at.received()).toEqual(["firing"]);
+  });
+
   it("are no longer reported after an hour on time", async () => {
     const at = await watching(LOW, { timing: "OVER 5m" });
     await at.wait(60);

@@ -14,6 +14,8 @@ it.each([
   ["part-inherits-a-later-position", CASES, "each part of a split"],
   ["forced-quorum-is-no-fork", NODES, "a large ring"],
   ["expiry-ignores-unread-rows", CASES, "a reader has not seen"],
+  ["horizon-read-before-the-rows", "packages/testkit/test/continuous-kept.long.test.ts", "read 2 of the horizons"],
+  ["failover-loses-late-points", "packages/testkit/test/alert-blind-spots.long.test.ts", "while no node runs the rule"],
 ])("the tests of changes find the injected bug %s", async (name, file, test) => {
   await expectTestToCatch(name, file, test);
 });

@@ -128,13 +128,6 @@ const ALL: readonly Mutation[] = [
     what: "coarse changes, or those of several runs, make a punctual device look late",
   },
   {
-    name: "failover-loses-late-points",
-    file: BLIND_SPOTS,
-    pattern: "this.#checkpoint = savedCheckpoint(saved);",
-    replacement: "",
-    what: "a node that takes over a rule ignores the late points that have arrived meanwhile",
-  },
-  {
     name: "late-episode-repeated",
     file: "packages/session/src/alerts/past-episodes.ts",
     pattern: "return this.#ends.get(key) ?? this.#evictedUntil;",

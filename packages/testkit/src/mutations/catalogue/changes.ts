@@ -2,8 +2,9 @@ import type { Mutation } from "../mutation.ts";
 
 const ENGINE = "packages/engine/src";
 const CLUSTER = "packages/cluster/src";
+const SESSION = "packages/session/src";
 
-/** Bugs in the changes since a position. `change-mutations.faults.test.ts` names the test that catches each. */
+/** Bugs in the changes since a position, and in their readers. `change-mutations.faults.test.ts` names the test that catches each. */
 export const CHANGE_MUTATIONS: readonly Mutation[] = [
   {
     name: "marks-without-the-files",
@@ -61,5 +62,19 @@ export const CHANGE_MUTATIONS: readonly Mutation[] = [
     pattern: "all.filter((device) => !unread.mustStay(device, to))",
     replacement: "all",
     what: "a backlog that is older than its TTL expires before a reader has seen it",
+  },
+  {
+    name: "horizon-read-before-the-rows",
+    file: `${SESSION}/continuous/horizons.ts`,
+    pattern: "return { highest, of, confirm };",
+    replacement: "return { highest, of, confirm: NO_HORIZONS.confirm };",
+    what: "a repair does not read the horizons again after the rows",
+  },
+  {
+    name: "failover-loses-late-points",
+    file: `${SESSION}/alerts/blind-spots.ts`,
+    pattern: "this.#checkpoint = savedCheckpoint(saved);",
+    replacement: "",
+    what: "a node that takes over a rule ignores the late points that have arrived meanwhile",
   },
 ];

@@ -94,13 +94,6 @@ const ALL: readonly Mutation[] = [
     what: "a repair replaces results whose rows were removed for their age",
   },
   {
-    name: "horizon-read-before-the-rows",
-    file: HORIZONS,
-    pattern: "return { highest, of, confirm };",
-    replacement: "return { highest, of, confirm: NO_HORIZONS.confirm };",
-    what: "a repair does not read the horizons again after the rows",
-  },
-  {
     name: "previous-point-removed",
     file: "packages/session/src/continuous/neighbors.ts",
     pattern: "if (horizons.highest === undefined) return result;",
