@@ -31,8 +31,8 @@ export interface ChangedDeletion extends TimeRange {
   /** Its log index. One entry may have several deletions. */
   readonly index: number;
   /**
-   * `trim`: a deletion by time that has left its series no earlier point, or is for age. `drop`: the series are gone,
-   * and the range has all times. Both raise horizons, and `delete` does not.
+   * `trim`: a deletion by time that has left its series no earlier point, or is long. `drop`: the series are gone, and
+   * the range has all times. Both raise horizons, and `delete` does not.
    */
   readonly kind: "delete" | "trim" | "drop";
   readonly devices: readonly { readonly path: string; readonly measurements: readonly string[] }[];
@@ -100,8 +100,8 @@ export interface RemovalRequest {
   readonly visibleFrom: (device: string) => bigint;
   /** No horizon is put after this time. */
   readonly now: bigint;
-  /** True if the deletion of this range is a trim, whatever precedes it. */
-  readonly isForAge: (range: TimeRange) => boolean;
+  /** A deleted range of at least this length that ends before `now` is a trim, whatever precedes it. */
+  readonly longTicks: bigint;
 }
 
 /** Finds the `Removal` of a command on the leader. Call the steps in this order, once all earlier entries are applied. */

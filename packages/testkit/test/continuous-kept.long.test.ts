@@ -34,7 +34,7 @@ describe("deleting raw rows by the month changes no result", () => {
   });
 });
 
-describe("an old range that is deleted after an earlier point", () => {
+describe("an old range of less than a month that is deleted", () => {
   const day = (number: number) => EPOCH_MS + number * DAY;
   const days = (from: number, to: number) => `time >= ${day(from)} AND time < ${day(to)}`;
   const ALL = Array.from({ length: 35 }, () => 4);
@@ -51,25 +51,15 @@ describe("an old range that is deleted after an earlier point", () => {
     return await at.values("q");
   }
 
-  it.each([
-    ["weeks, newest first", [days(21, 28), days(14, 21), days(7, 14), days(0, 7)]],
-    ["days in any order", [days(3, 4), days(9, 10), days(1, 2), days(20, 21)]],
-    ["a day in another zone", [days(3.25, 4.25)]],
-    [
-      "days of 23 and 25 hours",
-      [`time >= ${day(3)} AND time < ${day(4) - HOUR}`, `time >= ${day(9)} AND time < ${day(10) + HOUR}`],
-    ],
-    ["a day without its ends", [`time > ${day(3)} AND time <= ${day(4) - 60_000}`]],
-    ["two days in one statement", [`(${days(3, 4)}) OR (${days(9, 10)})`]],
-  ])("keeps its results if it has whole days: %s", async (_, conditions) => {
-    expect(await resultsAfter(conditions)).toEqual(ALL);
+  it("keeps its results if the older rows were deleted before", async () => {
+    expect(await resultsAfter([days(0, 1), days(1, 2), days(2, 9), days(9, 16)])).toEqual(ALL);
   });
 
   it.each([
     ["one reading", `time = ${day(3)}`, ALL.with(3, 3)],
     ["a day and a half", days(3, 4.5), ALL.toSpliced(3, 2, 2)],
-    ["a day of the last week", days(30, 31), ALL.slice(1)],
-    ["a day with a condition on values", `${days(3, 4)} AND v IS NOT NULL`, ALL.slice(1)],
+    ["a faulty day", days(3, 4), ALL.slice(1)],
+    ["a faulty week", days(7, 14), ALL.slice(7)],
   ])("corrects its results otherwise: %s", async (_, condition, expected) => {
     expect(await resultsAfter([condition])).toEqual(expected);
   });

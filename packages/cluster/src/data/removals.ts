@@ -1,4 +1,4 @@
-import { type Deadline, EARLIEST_CLOCK_MS, msOfTicks, type Precision, supports, ticksOf } from "@ringtide/common";
+import { type Deadline, EARLIEST_CLOCK_MS, type Precision, supports, ticksOf } from "@ringtide/common";
 import {
   type CheckedWrite,
   type Command,
@@ -8,7 +8,6 @@ import {
   later,
   type Removal,
   type ReplicaStorage,
-  type TimeRange,
   withRemoval,
 } from "@ringtide/engine";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -24,26 +23,11 @@ export interface RemovalsParts {
   readonly visibleFrom: () => (device: string) => bigint;
 }
 
-const DAY_MS = 86_400_000;
-/** The shortest month, less a margin for bounds that leave out its ends. */
-const MONTH_MS = 25 * DAY_MS;
-/** More recent days may still get late rows, which a horizon would keep from being counted. */
-const OLD_AFTER_MS = 7 * DAY_MS;
-/** A day has 23 or 25 hours when the clocks change, and its bounds may leave out its last minute. */
-const DAY_TOLERANCE_MS = 61 * 60_000 + 1000;
-
 /**
- * True if a range is probably deleted for its age, although earlier points may remain: people delete old months, weeks
- * and days in any order, and keep their results. A correction covers the time of a fault, which is rarely whole days.
+ * People who delete a month of rows keep its results, also if they go by another order, or a stray row precedes it. This
+ * is the shortest month, less a margin for bounds that leave out its ends.
  */
-function isDeletedForAge({ from, to }: TimeRange, now: bigint, precision: Precision): boolean {
-  if (to >= now) return false;
-  const lengthMs = msOfTicks(to - from, precision);
-  if (lengthMs >= MONTH_MS) return true;
-  const days = Math.round(lengthMs / DAY_MS);
-  const isWholeDays = days > 0 && Math.abs(lengthMs - days * DAY_MS) <= DAY_TOLERANCE_MS;
-  return isWholeDays && msOfTicks(now - to, precision) >= OLD_AFTER_MS;
-}
+const LONG_DELETION_MS = 25 * 86_400_000;
 
 /** Adds the `Removal` to the commands that remove rows, on the leader of a data group. It raises the horizons. */
 export class Removals {
@@ -91,12 +75,11 @@ export class Removals {
     if (!this.#isOn) return append(log);
     const { time, precision } = this.#parts;
     const storage = this.#parts.storage();
-    const now = time.nowTicks();
     const search = storage.changes.searchRemoval({
       command,
       visibleFrom: this.#countedFrom(command),
-      now,
-      isForAge: (range) => isDeletedForAge(range, now, precision),
+      now: time.nowTicks(),
+      longTicks: ticksOf(LONG_DELETION_MS, precision),
     });
     const stopWatching = log.watch((spans) => {
       for (const span of spans) search.noteWritten(span);

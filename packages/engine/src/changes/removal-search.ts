@@ -126,7 +126,8 @@ export class ReplicaRemovalSearch implements RemovalSearch {
   /** Points that the TTL hides do not count, because users do not see them. Neither do late ones before a horizon. */
   #rangeBefore({ device, steps, next, through }: Candidate): TimeRange {
     const { from, to, ids } = steps[next] as Step;
-    if (from === MIN_TIME || this.#request.isForAge({ from, to })) return { from, to: from - 1n };
+    const isLong = to < this.#request.now && to - from >= this.#request.longTicks;
+    if (from === MIN_TIME || isLong) return { from, to: from - 1n };
     let first = later(this.#request.visibleFrom(device.path), through === undefined ? MIN_TIME : through + 1n);
     for (const { time, measurements } of this.#parts.replica.state.horizons.of(device.path)?.edges ?? []) {
       const affected = measurements?.filter((name) => ids.has(device.find(name)?.id ?? 0));

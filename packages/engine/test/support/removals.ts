@@ -17,7 +17,7 @@ export async function remove(
   const search = host.engine.changes.searchRemoval({
     command,
     now,
-    isForAge: () => false,
+    longTicks: MAX_TIME,
     visibleFrom: () => visibleFrom,
   });
   await search.match();

@@ -218,7 +218,7 @@ export class ContinuousQueries {
     }
     if (names.size === 0) return [];
     return [
-      `continuous queries read these series (${listed(Array.from(names), MAX_LISTED)}): ${mayBeTrim ? "if the deletion has left a series no earlier point, or covers 25 past days or more, or whole days that are over a week old, they keep their results, and otherwise they" : "they"} recompute the affected windows, unless those are final`,
+      `continuous queries read these series (${listed(Array.from(names), MAX_LISTED)}): ${mayBeTrim ? "if the deletion has left a series no earlier point, or covers a past range of 25 days or more, they keep their results, and otherwise they" : "they"} recompute the affected windows, unless those are final`,
     ];
   }
 
