@@ -4,7 +4,7 @@ import type { ConsoleDashboard, Dashboard, DashboardRange } from "@ringtide/prot
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { CallError, call } from "../api/calls.ts";
-import { parseTime, ticksOf, timeText } from "../plot/time.ts";
+import { parseTypedTime, ticksOf, timeText } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { counted } from "../ui/format.ts";
 import { Select } from "../ui/parts.tsx";
@@ -34,7 +34,7 @@ export function SettingsDialog({ title, initial, save, onClose }: SettingsProps)
     (range) => [range, range === undefined ? "Fixed" : rangeText(range, clock)] as const,
   );
   const msOf = (label: string, text: string): number => {
-    const time = parseTime(text.trim(), clock);
+    const time = parseTypedTime(text, clock);
     if (time !== undefined) return millisecondsOf(time, clock);
     throw new CallError({
       code: "DASHBOARD_INVALID",

@@ -19,6 +19,10 @@ export type Mark = readonly [at: number, label: string];
 const TICKS_PER_MS = { ms: 1n, us: 1000n, ns: 1_000_000n };
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 const [FIRST_MS, LAST_MS] = [Date.parse("0001-01-02"), Date.parse("9999-12-30")];
+const MONTH = 30.44 * DAY;
+const MONTH_NAMES = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+/** The pixels that the label of a month or year needs. */
+const MONTH_WIDTH = 32;
 const TIME = /^(-?\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?)? ?(Z|[+-]\d\d:\d\d(?::\d\d)?)?$/;
 
 export function ticksOf(ms: number, { precision }: Clock): bigint {
@@ -104,6 +108,16 @@ export function parseTime(text: string, clock: Clock): bigint | undefined {
   return ticksOf(ms, clock) + (BigInt(fraction.padEnd(9, "0")) * TICKS_PER_MS[clock.precision]) / 1_000_000n;
 }
 
+/**
+ * Reads a time that a user has typed. `2026` and `2026-03` mean the start of the year and month. A number such as
+ * `20260131` is refused, because nobody means that many ticks after 1970.
+ */
+export function parseTypedTime(typed: string, clock: Clock): bigint | undefined {
+  const text = typed.trim();
+  if (/^\d{4}(-\d\d)?$/.test(text)) return parseTime(`${text}-01-01`.slice(0, 10), clock);
+  return /^\d{5,11}$/.test(text) ? undefined : parseTime(text, clock);
+}
+
 /** Round durations in ticks, ascending, from one tick to more than any range. */
 export function roundSteps(clock: Clock): readonly bigint[] {
   const decimal = (unit: bigint, powers: number): bigint[] =>
@@ -125,14 +139,30 @@ function markTimes({ from, to }: Range, step: bigint, clock: Clock): bigint[] {
     const offset = ticksOf(local - fromMs, clock);
     return Array.from({ length: count }, (_, at) => floorTo(from + offset, step) - offset + BigInt(at) * step);
   }
-  // Longer steps follow the calendar, whose days and months differ in length.
-  const months = [1, 2, 3, 6, 12].find((each) => each * 33.4 * DAY >= stepMs) ?? 12 * Math.round(stepMs / 400 / DAY);
-  const firstMonth = Math.floor((new Date(local).getUTCFullYear() * 12 + new Date(local).getUTCMonth()) / months);
-  return Array.from({ length: 2 * count }, (_, at) =>
-    stepMs < 20 * DAY
-      ? (Math.floor(local / stepMs) + at) * stepMs
-      : new Date(0).setUTCFullYear(0, (firstMonth + at) * months),
-  ).map((each) => ticksOf(instantMs(each, clock.zone), clock));
+  // Longer steps follow the calendar, whose days differ in length.
+  const locals = Array.from({ length: count }, (_, at) => (Math.floor(local / stepMs) + at) * stepMs);
+  return locals.map((each) => ticksOf(instantMs(each, clock.zone), clock));
+}
+
+/** Names every month that there is room for, or else the quarters, half-years or years. */
+function monthMarks({ from, to }: Range, width: number, clock: Clock, isShort: boolean): Mark[] {
+  const [first = 0, last = 0] = [from, to].map((time) => {
+    const date = new Date(localMs(msOf(time, clock), clock.zone));
+    return 12 * date.getUTCFullYear() + date.getUTCMonth();
+  });
+  const least = msOf(to - from, clock) / MONTH / Math.max(2, width / MONTH_WIDTH);
+  const years = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000].find((each) => 8 * each >= least) ?? 5000;
+  const step = [1, 3, 6].find((each) => each >= least) ?? 12 * years;
+  const marks: Mark[] = [];
+  for (let month = Math.ceil(first / step) * step; month <= last; month += step) {
+    const time = ticksOf(instantMs(new Date(0).setUTCFullYear(0, month), clock.zone), clock);
+    if (time < from) continue;
+    const year = String(Math.floor(month / 12));
+    const name = MONTH_NAMES[month % 12] ?? "";
+    const hasYear = !isShort && (marks.length === 0 || month % 12 === 0);
+    marks.push([Number(time - from) / Number(to - from), step >= 12 ? year : hasYear ? `${name}\n${year}` : name]);
+  }
+  return marks;
 }
 
 /** The labels of a time axis. A second line has the date wherever it changes, unless `isShort` is set. */
@@ -142,13 +172,15 @@ export function timeMarks(range: Range, width: number, clock: Clock, isShort: bo
   const most = BigInt(Math.max(2, Math.floor(width / (isWide ? 130 : isShort ? 55 : 80))));
   const step = roundSteps(clock).find((each) => each * most >= length) ?? length;
   const stepMs = msOf(step, clock);
+  const hasDates = hasDate(msOf(range.from, clock)) && hasDate(msOf(range.to, clock));
+  if (hasDates && stepMs >= 20 * DAY && length >= ticksOf(2 * MONTH, clock))
+    return monthMarks(range, width, clock, isShort);
   const times = markTimes(range, step, clock).filter((time) => time >= range.from && time <= range.to);
   let previous = "";
   return times.map((time) => {
     const at = Number(time - range.from) / Number(length);
     const [date = "", clockTime] = timeText(time, clock).split(" ");
-    if (clockTime === undefined || stepMs >= DAY)
-      return [at, stepMs >= 20 * DAY && clockTime ? date.slice(0, 7) : date];
+    if (clockTime === undefined || stepMs >= DAY) return [at, date];
     const minute = clockTime.slice(0, 5);
     const [label, context] =
       stepMs < SECOND ? [clockTime.slice(5), `${date} ${minute}`] : [stepMs < MINUTE ? clockTime : minute, date];

@@ -33,6 +33,21 @@ describe("a time axis", () => {
   });
 
   it("follows the calendar", () => {
-    expect(labels("1969-06-15", "1970-06-15")).toEqual(["1969-07", "1969-10", "1970-01", "1970-04"]);
+    expect(labels("1969-06-15", "1970-06-15")).toEqual([
+      "Jul\n1969",
+      "Aug",
+      "Sep",
+      "Oct",
+      "Nov",
+      "Dec",
+      "Jan\n1970",
+      "Feb",
+      "Mar",
+      "Apr",
+      "May",
+      "Jun",
+    ]);
+    expect(labels("1969-06-15", "1970-12-15")).toEqual(["Jul\n1969", "Oct", "Jan\n1970", "Apr", "Jul", "Oct"]);
+    expect(labels("1969-06-15", "1999-06-15")).toEqual(["1970", "1975", "1980", "1985", "1990", "1995"]);
   });
 });
