@@ -102,13 +102,25 @@ type PanelRow = readonly (string | number | boolean | null)[];
 /** Columns and rows are those of `/sql` with `format=json`. */
 export interface PanelResult {
   readonly columns: readonly { readonly name: string; readonly type: string }[];
-  /** A value panel that selects points gets the rows of SELECT LAST instead: time, series, value and type. */
+  /**
+   * A value panel gets rows like those of SELECT LAST instead: time, name, value and type. So does a table or bar chart
+   * with too many columns.
+   */
   readonly rows: readonly PanelRow[];
+  /**
+   * Set if such rows were computed, and have the newest value of each column and key. It says what their times are:
+   * those of points, of time windows, or the starts of other periods. An aggregate of the whole range has no time.
+   */
+  readonly computedFrom?: "points" | "windows" | "periods";
+  /** The number of columns after the time that say what a row is about: its device, tags or group. */
+  readonly keyColumns?: number;
+  /** The number of rows of the whole result, if a table has only the newest ones, and the newest of each series. */
+  readonly totalRows?: number;
   /** For a plot of points: rows with the last value of each series before the range. */
   readonly before: readonly PanelRow[];
   /** By the index of the column. */
   readonly units: readonly (string | null)[];
-  /** For SELECT LAST: the units by the index of the row. */
+  /** For rows like those of SELECT LAST: the units by the index of the row. */
   readonly rowUnits?: readonly (string | null)[];
   /** The cluster's time. */
   readonly nowMs: number;

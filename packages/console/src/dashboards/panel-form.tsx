@@ -23,7 +23,7 @@ const KINDS = [
   ["table", "Table"],
 ] as const;
 const ADVICE: Partial<Record<Panel["kind"], string>> = {
-  bars: "Each row is a bar. For a bar per day, select an aggregate with GROUP BY time(1d).",
+  bars: "Each row is a bar. For a bar per day, select an aggregate with GROUP BY time(1d). Limits apply only to rows without times.",
   xy: "The first column with numbers is the x-axis. The others are drawn over it.",
 };
 const LINES = [
@@ -36,6 +36,13 @@ const NUMBERS = [
   ["low", "Lower limit"],
   ["high", "Upper limit"],
 ] as const;
+const NUMBERS_OF_KIND: Readonly<Record<Panel["kind"], readonly string[]>> = {
+  plot: [],
+  bars: ["low", "high"],
+  xy: [],
+  value: ["decimals", "low", "high"],
+  table: ["decimals", "low", "high"],
+};
 const STALE_MS = [0, 10_000, 60_000, DEFAULT_STALE_MS, 900_000, 3_600_000, 86_400_000];
 const MAX_DECIMALS = 10;
 const PREVIEW_DELAY_MS = 600;
@@ -111,16 +118,15 @@ function PanelForm({ panel, range, onChange }: FormProps): JSX.Element {
               set={(lines) => set("lines", lines)}
             />
           )}
-          {(kind === "value" || kind === "table") &&
-            NUMBERS.map(([key, label]) => (
-              <NumberField
-                key={key}
-                label={label}
-                initial={panel[key]}
-                isDecimals={key === "decimals"}
-                set={(value) => set(key, value)}
-              />
-            ))}
+          {NUMBERS.filter(([key]) => NUMBERS_OF_KIND[kind].includes(key)).map(([key, label]) => (
+            <NumberField
+              key={key}
+              label={label}
+              initial={panel[key]}
+              isDecimals={key === "decimals"}
+              set={(value) => set(key, value)}
+            />
+          ))}
         </div>
       </div>
       <Preview panel={panel} range={range} />

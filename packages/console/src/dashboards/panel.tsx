@@ -1,6 +1,6 @@
 /* One panel: its content, and whether that content is current. */
 
-import type { DashboardRange, Panel } from "@ringtide/proto";
+import type { DashboardRange, Panel, PanelResult } from "@ringtide/proto";
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useErrorBoundary, useMemo } from "preact/hooks";
 import { asCallError } from "../api/calls.ts";
@@ -12,8 +12,9 @@ import { ageText, sentence } from "../ui/format.ts";
 import { Badge, Empty, ErrorNotice, HintText, isHint, Loading } from "../ui/parts.tsx";
 import { isPast } from "./ranges.ts";
 import { staleText } from "./readings.ts";
-import { usePanelResult } from "./results.ts";
-import { type ContentProps, ResultTable, Values } from "./values.tsx";
+import { hasLastPoints, usePanelResult } from "./results.ts";
+import { ResultTable } from "./table.tsx";
+import { type ContentProps, Values } from "./values.tsx";
 
 interface PanelProps {
   readonly panel: Panel;
@@ -25,7 +26,7 @@ interface PanelProps {
 }
 
 function Content(props: ContentProps): JSX.Element {
-  const { panel, result } = props;
+  const { panel, result, isWall } = props;
   const { columns, rows, before, range } = result;
   const clock = useConsole();
   // A result that cannot be drawn must not take down the other panels, or this one for good.
@@ -41,6 +42,7 @@ function Content(props: ContentProps): JSX.Element {
       label={`Plot of ${panel.title}`}
       columns={columns}
       rows={rows}
+      sql={panel.sql}
       before={before}
       range={range && { from: BigInt(range.from), to: BigInt(range.to) }}
       // The last row of a truncated or filtered result must not be held until the end of the range.
@@ -50,21 +52,40 @@ function Content(props: ContentProps): JSX.Element {
       units={result.units.map((unit, at) => (at === xColumn ? unit : (panel.unit ?? unit)))}
       rowUnits={result.rowUnits?.map((unit) => panel.unit ?? unit)}
       isReduced={result.isReduced}
+      limits={panel}
+      title={result.computedFrom && "Value"}
+      fits={isWall}
       isCompact
     />
   );
 }
 
+/** True for a range in the past. The node then does not look for the newest point. */
+function isOldOnPurpose(result: PanelResult, range: DashboardRange): boolean {
+  if (!result.hasOwnRange) return isPast(range, result.nowMs);
+  return result.computedFrom !== undefined && result.newestMs === undefined;
+}
+
+/** A long note is cut off, so that the values keep their room. A click shows all of it. */
+function Note({ text, children }: { readonly text: string; readonly children: ComponentChildren }): JSX.Element {
+  return (
+    <details class="panel-note">
+      <summary title={text}>{children}</summary>
+    </details>
+  );
+}
+
 export function PanelView({ panel: saved, range, isWall = false, span, children }: PanelProps): JSX.Element {
   const { result, error, outdatedMs } = usePanelResult(saved, range);
-  // The values of a range in the past are old on purpose.
-  const panel = result?.hasOwnRange === false && isPast(range, result.nowMs) ? { ...saved, staleAfterMs: 0 } : saved;
+  const isOld = result !== undefined && isOldOnPurpose(result, range);
+  const panel = isOld ? { ...saved, staleAfterMs: 0 } : saved;
   // The header is rendered every second, but the content only when it changes.
   const content = useMemo(
     () => result && <Content panel={panel} result={result} isWall={isWall} />,
     [result, JSON.stringify(panel), isWall],
   );
-  const marksEachValue = result?.rowUnits !== undefined && (panel.kind === "value" || panel.kind === "table");
+  const marksEachValue =
+    result !== undefined && hasLastPoints(result) && (panel.kind === "value" || panel.kind === "table");
   const stale =
     result?.newestMs === undefined || marksEachValue ? undefined : staleText(result.nowMs - result.newestMs, panel);
   const state = outdatedMs !== undefined || error !== undefined ? "outdated" : stale ? "stale" : "";
@@ -83,6 +104,7 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
         {result?.hasOwnRange && <Badge tone="neutral">Own time range</Badge>}
         {state === "stale" && <Badge tone="warning">{stale}</Badge>}
         {oldest && <Badge tone="warning">Partly stale</Badge>}
+        {result?.isTruncated && (panel.low ?? panel.high) !== undefined && <Badge tone="warning">Partly checked</Badge>}
         {hints.length > 0 && <Badge tone="warning">May mislead</Badge>}
         {state === "outdated" && (
           <Badge tone="bad">{outdatedMs === undefined ? "Failed" : `Not updated for ${ageText(outdatedMs)}`}</Badge>
@@ -96,15 +118,11 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
       )}
       {content ?? (error === undefined && <Loading />)}
       {hints.map((hint) => (
-        <p key={hint} class="panel-note" title={hint}>
+        <Note key={hint} text={hint}>
           <HintText hint={hint} />
-        </p>
+        </Note>
       ))}
-      {notes && (
-        <p class="panel-note" title={notes}>
-          {notes}
-        </p>
-      )}
+      {notes && <Note text={notes}>{notes}</Note>}
     </article>
   );
 }

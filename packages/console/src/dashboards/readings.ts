@@ -17,8 +17,12 @@ export interface Reading {
   readonly cell: Cell;
   readonly type: string;
   readonly unit: string | null | undefined;
-  /** Only a single point has an age. */
+  /** The time since the point, or since the end of the window. An aggregate that is up to date has none. */
   readonly ageMs?: number;
+  /** True if all series have newer points, for which the statement returns no value. */
+  readonly isSuperseded?: boolean;
+  /** The time since the start of the episode or data-driven window. */
+  readonly sinceStartMs?: number;
   /** Why the window of the value is partial. */
   readonly partial?: string | undefined;
 }
@@ -29,37 +33,33 @@ export function partialRowsOf({ windows }: PanelResult, clock: Clock): (row: Row
   return ([time]) => windows && reasonAt(parseTime(String(time), clock) ?? 0n);
 }
 
-/** Returns each series of SELECT LAST, or else the newest value of each column for each device or tag set. */
+/** Returns the end of the window of the row at this time, or undefined if it is the last window of the range. */
+function windowEnd(time: bigint, { windows, range }: PanelResult): bigint | undefined {
+  if (windows === undefined) return time;
+  const lastStart = windows.partialEnd?.rowsFrom;
+  const end = windows.isLabeledByEnd ? time : time + BigInt(windows.length);
+  if (lastStart === undefined) return range !== undefined && end >= BigInt(range.to) - 1n ? undefined : end;
+  if (time >= BigInt(lastStart)) return undefined;
+  return end < BigInt(lastStart) ? end : BigInt(lastStart);
+}
+
+/** Reads rows like those of SELECT LAST. */
 export function readingsOf(result: PanelResult, clock: Clock): Reading[] {
-  const { columns, rows, units, rowUnits, nowMs } = result;
-  const msOf = (cell: Cell | undefined): number => millisecondsOf(parseTime(String(cell), clock) ?? 0n, clock);
-  if (rowUnits !== undefined)
-    return rows.map(([time, name, cell = null, type], at) => ({
-      name: String(name),
-      cell,
-      type: String(type),
-      unit: rowUnits[at],
-      ageMs: nowMs - msOf(time),
-    }));
-  const firstKey = columns[0]?.name === "Time" ? 1 : 0;
-  // Unlike those of values, the columns of devices and tags are named neither by a path nor by a call.
-  const firstValue = columns.findIndex(
-    ({ name, type }, at) => at >= firstKey && (type !== "TEXT" || /^root\.|\(/.test(name) || at === columns.length - 1),
-  );
-  const ordered = firstKey === 0 ? rows : rows.toSorted((a, b) => msOf(a[0]) - msOf(b[0]));
-  const readings = new Map<string, Reading>();
-  const partialOf = partialRowsOf(result, clock);
-  for (const [index, row] of ordered.entries()) {
-    const keys = row.slice(firstKey, firstValue).map(String);
-    for (const [at, { name, type }] of columns.entries()) {
-      const id = JSON.stringify([firstKey === 0 ? index : keys, at]);
-      const cell = row[at] ?? null;
-      if (at < firstValue || (cell === null && readings.has(id))) continue;
-      const parts = keys.length > 0 && columns.length === firstValue + 1 ? keys : [...keys, name];
-      readings.set(id, { name: parts.join(" "), cell, type, unit: units[at], partial: partialOf(row) });
-    }
-  }
-  return [...readings.values()];
+  const { rows, rowUnits, nowMs, computedFrom, oldest } = result;
+  const reasonAt = partialReasonOf(result.windows, clock);
+  // A point in the future is in no result yet.
+  const supersededMs = computedFrom !== undefined && oldest && oldest.timeMs < nowMs ? oldest.timeMs : -Infinity;
+  return rows.map(([timeCell, name, cell = null, type], at): Reading => {
+    const reading = { name: String(name), cell, type: String(type), unit: rowUnits?.[at] };
+    const time = parseTime(String(timeCell), clock);
+    if (time === undefined) return reading;
+    if (computedFrom === "periods") return { ...reading, sinceStartMs: nowMs - millisecondsOf(time, clock) };
+    const partial = reasonAt(time);
+    const end = windowEnd(time, result);
+    if (end === undefined) return { ...reading, partial };
+    const endMs = millisecondsOf(end, clock);
+    return { ...reading, partial, ageMs: nowMs - endMs, isSuperseded: endMs < supersededMs };
+  });
 }
 
 /** Also leaves out a measurement that all names end with, which the title of the panel is about. */
@@ -85,18 +85,14 @@ export function valueText(cell: Cell, type: string, { decimals }: Panel, clock: 
   });
 }
 
-/** Says which limit a value violates. A table has room only for the first character. */
-export function limitText(cell: Cell, type: string, { low, high }: Panel): string | undefined {
-  if (cell === null || !isNumeric(type) || (low ?? high) === undefined) return undefined;
-  const value = Number(cell);
-  if (high !== undefined && value > high) return `▲ Above ${high}`;
-  if (low !== undefined && value < low) return `▼ Below ${low}`;
-  return Number.isNaN(value) ? "? Not a number" : undefined;
-}
-
 /** A point in the future is marked too, because it hides the points that arrive until then. */
 export function staleText(ageMs: number | undefined, { staleAfterMs = DEFAULT_STALE_MS }: Panel): string | undefined {
   if (ageMs === undefined || staleAfterMs === 0) return undefined;
   if (ageMs > staleAfterMs) return `Stale: ${ageText(ageMs)} old`;
   return -ageMs > Math.max(staleAfterMs, DEFAULT_STALE_MS) ? `${ageText(-ageMs)} in the future` : undefined;
+}
+
+/** Says why a value must not be taken for the current one. */
+export function outdatedText({ ageMs, isSuperseded }: Reading, panel: Panel): string | undefined {
+  return isSuperseded ? `Not current: ${ageText(ageMs ?? 0)} old` : staleText(ageMs, panel);
 }

@@ -52,6 +52,11 @@ export function useRenderEverySecond(): void {
   }, []);
 }
 
+/** True for the rows of SELECT LAST. */
+export function hasLastPoints({ rowUnits, computedFrom }: PanelResult): boolean {
+  return rowUnits !== undefined && computedFrom === undefined;
+}
+
 interface PanelState {
   readonly result: PanelResult | undefined;
   /** Not set for an outage that the banner reports. */
@@ -77,7 +82,7 @@ export function usePanelResult({ kind, sql }: Panel, range: DashboardRange): Pan
     JSON.stringify(request),
   );
   useEffect(() => {
-    if (data !== undefined) setLast(data.result.rowUnits !== undefined);
+    if (data !== undefined) setLast(hasLastPoints(data.result));
   }, [data]);
   useEffect(() => {
     if (isConnected && (data ?? error) !== undefined) refresh();

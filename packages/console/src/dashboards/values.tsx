@@ -1,15 +1,17 @@
-/* The content of value panels and tables. */
+/* The content of value panels. */
 
 import type { Panel, PanelResult } from "@ringtide/proto";
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { isNumeric } from "../plot/curve.ts";
+import { hiddenViolationsText, limitText, mostUrgent, urgentFirst } from "../plot/limits.ts";
+import { choosesOrder } from "../plot/names.ts";
 import { IN_PROGRESS } from "../plot/windows.ts";
 import { useConsole } from "../ui/context.ts";
-import { ageText, counted, countText } from "../ui/format.ts";
+import { ageText, counted, countText, inNaturalOrder, roundedNumbers } from "../ui/format.ts";
 import { Badge } from "../ui/parts.tsx";
 import { useSizeInEm } from "./grid.ts";
-import { limitText, partialRowsOf, type Reading, readingsOf, shortNames, staleText, valueText } from "./readings.ts";
+import { outdatedText, type Reading, readingsOf, shortNames, valueText } from "./readings.ts";
 
 export interface ContentProps {
   readonly panel: Panel;
@@ -18,23 +20,43 @@ export interface ContentProps {
   readonly isWall: boolean;
 }
 
-const MAX_VALUES = 24;
+const PAGE_VALUES = 24;
 /** Short values keep their size when they gain a digit. */
 const MIN_DIGITS = 5;
 const MIN_TILE_EM = { width: 6.5, height: 3.6 };
-/** As in the style sheet. */
-const TABLE_ROW_EM = 1.8;
-const PAGE_ROWS = 50;
 
-/** If not all readings fit, those that need attention are kept. */
-function mostUrgent(readings: readonly Reading[], count: number, panel: Panel): Reading[] {
-  const urgency = ({ cell, type, ageMs }: Reading): number =>
-    limitText(cell, type, panel) ? 2 : staleText(ageMs, panel) ? 1 : 0;
-  const kept = new Set(readings.toSorted((a, b) => urgency(b) - urgency(a)).slice(0, count));
-  return readings.filter((reading) => kept.has(reading));
+interface ShownReading extends Reading {
+  readonly shortName: string;
+  readonly limit: string | undefined;
+  readonly outdated: string | undefined;
 }
 
-function PartialMark({ reason }: { readonly reason: string | undefined }): JSX.Element | null {
+interface Readings {
+  readonly shown: readonly ShownReading[];
+  readonly hiddenViolations: number;
+}
+
+/** Values beyond a limit come first. If not all of the others fit, those that are not current are kept. */
+export function useReadings({ panel, result }: ContentProps, count: number): Readings {
+  const clock = useConsole();
+  const all = useMemo(() => {
+    const listed = readingsOf(result, clock);
+    const readings = choosesOrder(panel.sql) ? listed : inNaturalOrder(listed, ({ name }) => name);
+    const names = shortNames(readings.map(({ name }) => name));
+    return readings.map((reading, at) => ({
+      ...reading,
+      shortName: names[at] ?? "",
+      limit: limitText(reading.cell, reading.type, panel),
+      outdated: outdatedText(reading, panel),
+    }));
+  }, [result, panel, clock]);
+  const severity = ({ limit, outdated }: ShownReading): number => (limit ? (outdated ? 2 : 3) : 0);
+  const kept = mostUrgent(all, count, (reading) => severity(reading) || reading.outdated !== undefined);
+  const violations = all.filter(({ limit }) => limit).length;
+  return { shown: urgentFirst(kept, severity), hiddenViolations: Math.max(0, violations - count) };
+}
+
+export function PartialMark({ reason }: { readonly reason: string | undefined }): JSX.Element | null {
   if (reason === undefined) return null;
   return (
     <span class="badge neutral" title={`Partial window: ${reason}`}>
@@ -43,17 +65,58 @@ function PartialMark({ reason }: { readonly reason: string | undefined }): JSX.E
   );
 }
 
-export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
+/** `12 of 500 rows`, or nothing if all are shown. */
+export function shareText(shown: number, total: number, noun: string): string[] {
+  return shown < total ? [`${countText(shown)} of ${counted(total, noun)}`] : [];
+}
+
+interface RestProps {
+  /** From `shareText`. */
+  readonly shares: readonly string[];
+  readonly hiddenViolations: number;
+  readonly onMore: (() => void) | undefined;
+}
+
+/** Counts what a panel leaves out. */
+export function Rest({ shares, hiddenViolations, onMore }: RestProps): JSX.Element | null {
+  if (shares.length === 0) return null;
+  return (
+    <p class="panel-note panel-rest">
+      <strong class="hidden-violations">{hiddenViolationsText(hiddenViolations)}</strong>
+      {shares.join(" and ")} shown{" "}
+      {onMore && (
+        <button type="button" class="button quiet" onClick={onMore}>
+          Show more
+        </button>
+      )}
+    </p>
+  );
+}
+
+function ReadingState({ outdated, limit, partial, ageMs, sinceStartMs }: ShownReading): JSX.Element {
+  return (
+    <p class="reading-state">
+      {outdated && <Badge tone="warning">{outdated}</Badge>} {limit && <strong>{limit}</strong>}{" "}
+      <PartialMark reason={partial} />
+      {!outdated && !limit && ageMs !== undefined && <span class="reading-age">{ageText(ageMs)} ago</span>}
+      {sinceStartMs !== undefined && <span class="reading-age">began {ageText(sinceStartMs)} ago</span>}
+    </p>
+  );
+}
+
+export function Values(props: ContentProps): JSX.Element {
+  const { panel, result, isWall } = props;
   const clock = useConsole();
   const box = useRef<HTMLDivElement>(null);
+  const [wanted, setWanted] = useState(PAGE_VALUES);
   const { width, height } = useSizeInEm(box);
   const maxColumns = Math.max(1, Math.floor(width / MIN_TILE_EM.width));
   const maxRows = Math.max(1, Math.floor(height / MIN_TILE_EM.height));
-  const all = readingsOf(result, clock);
-  const names = shortNames(all.map(({ name }) => name));
-  const shown = mostUrgent(all, isWall ? maxColumns * maxRows : MAX_VALUES, panel);
+  const { shown, hiddenViolations } = useReadings(props, isWall ? maxColumns * maxRows : wanted);
   const texts = shown.map(({ cell, type }) => valueText(cell, type, panel, clock));
-  const units = shown.map(({ unit, cell }) => (cell === null ? "" : (panel.unit ?? unit ?? "")));
+  const units = shown.map(({ unit, cell, type }) =>
+    cell === null || !isNumeric(type) ? "" : (panel.unit ?? unit ?? ""),
+  );
   // Outside wall mode the panel grows with its rows, so their number must not depend on its height.
   const evenRows = isWall ? Math.round(Math.sqrt((shown.length * maxRows) / maxColumns)) : 1;
   const rows = Math.max(evenRows, Math.ceil(shown.length / maxColumns));
@@ -64,157 +127,25 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
     <div class="panel-content" ref={box}>
       <ul class="readings" style={{ "--columns": Math.ceil(shown.length / rows) }}>
         {shown.map((reading, at) => {
-          const { name, cell, type, ageMs, partial } = reading;
-          const limit = limitText(cell, type, panel);
-          const stale = staleText(ageMs, panel);
+          const { name, shortName, cell, type, limit, outdated } = reading;
           const digits = isNumeric(type) ? numberWidth : Math.max(MIN_DIGITS, 1.15 * (widths[at] ?? 0));
+          const title = `${name}: ${roundedNumbers(String(cell))}`;
           return (
-            <li key={at} title={`${name}: ${cell}`} class={stale ? "stale" : limit ? "beyond" : undefined}>
-              {all.length > 1 && <p class="reading-name">{names[all.indexOf(reading)]}</p>}
+            <li key={at} title={title} class={outdated ? "stale" : limit ? "beyond" : undefined}>
+              {result.rows.length > 1 && <p class="reading-name">{shortName}</p>}
               <p class="reading-value" style={{ "--digits": digits }}>
                 {texts[at]} {units[at] && <small>{units[at]}</small>}
               </p>
-              <p class="reading-state">
-                {stale && <Badge tone="warning">{stale}</Badge>} {limit && <strong>{limit}</strong>}{" "}
-                <PartialMark reason={partial} />
-                {!stale && !limit && ageMs !== undefined && <span class="reading-age">{ageText(ageMs)} ago</span>}
-              </p>
+              <ReadingState {...reading} />
             </li>
           );
         })}
       </ul>
-      {all.length > shown.length && (
-        <p class="panel-note">
-          {countText(shown.length)} of {counted(all.length, "value")} shown
-        </p>
-      )}
-    </div>
-  );
-}
-
-function ValueCell({
-  panel,
-  cell,
-  type,
-  unit,
-  partial,
-}: Omit<Reading, "name"> & { readonly panel: Panel }): JSX.Element {
-  const limit = limitText(cell, type, panel);
-  const text = valueText(cell, type, panel, useConsole());
-  return (
-    <td class={isNumeric(type) ? "number" : undefined} title={limit ? `${cell} ${limit}` : String(cell)}>
-      {limit ? (
-        <strong class="beyond">
-          {limit.charAt(0)} {text}
-        </strong>
-      ) : (
-        text
-      )}
-      {isNumeric(type) && cell !== null && <span class="muted"> {panel.unit ?? unit}</span>}
-      {partial && (
-        <>
-          {" "}
-          <PartialMark reason={partial} />
-        </>
-      )}
-    </td>
-  );
-}
-
-type RowsProps = ContentProps & { readonly count: number };
-
-function LastRows({ panel, result, count }: RowsProps): JSX.Element {
-  const all = readingsOf(result, useConsole());
-  const names = shortNames(all.map(({ name }) => name));
-  return (
-    <table class="last-values" aria-label={panel.title}>
-      <thead>
-        <tr>
-          <th>Series</th>
-          <th>Value</th>
-          <th>Age</th>
-        </tr>
-      </thead>
-      <tbody>
-        {mostUrgent(all, count, panel).map((reading) => {
-          const stale = staleText(reading.ageMs, panel);
-          return (
-            <tr key={reading.name} class={stale && "stale"}>
-              <td title={reading.name}>{names[all.indexOf(reading)]}</td>
-              <ValueCell {...reading} panel={panel} />
-              <td>
-                {stale ? (
-                  <Badge tone="warning">{stale}</Badge>
-                ) : (
-                  <span class="reading-age">{ageText(reading.ageMs ?? 0)}</span>
-                )}
-              </td>
-            </tr>
-          );
-        })}
-      </tbody>
-    </table>
-  );
-}
-
-function Rows({ panel, result, count }: RowsProps): JSX.Element {
-  const { columns, rows, units } = result;
-  const partialOf = partialRowsOf(result, useConsole());
-  const names = columns.map(({ name }) => name);
-  const titles = names[0] === "Time" ? ["Time", ...shortNames(names.slice(1))] : shortNames(names);
-  return (
-    <table aria-label={panel.title}>
-      <thead>
-        <tr>
-          {columns.map(({ name, type }, at) => (
-            <th key={at} title={name} class={isNumeric(type) ? "number" : undefined}>
-              {titles[at]}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.slice(0, count).map((row, index) => (
-          <tr key={index}>
-            {columns.map(({ type }, at) => (
-              <ValueCell
-                key={at}
-                panel={panel}
-                cell={row[at] ?? null}
-                type={type}
-                unit={units[at]}
-                partial={at === 0 ? partialOf(row) : undefined}
-              />
-            ))}
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
-}
-
-export function ResultTable(props: ContentProps): JSX.Element {
-  const { result, isWall } = props;
-  const box = useRef<HTMLDivElement>(null);
-  const [wanted, setWanted] = useState(PAGE_ROWS);
-  const fitting = Math.floor(useSizeInEm(box).height / TABLE_ROW_EM) - 1;
-  // The note about further rows takes the place of one.
-  const wallRows = result.rows.length <= fitting ? fitting : Math.max(1, fitting - 1);
-  const count = isWall ? wallRows : wanted;
-  return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the table
-    <div class="panel-table" ref={box} tabIndex={0} style={{ "--columns": result.columns.length }}>
-      {result.rowUnits === undefined ? <Rows {...props} count={count} /> : <LastRows {...props} count={count} />}
-      {result.rows.length > count && (
-        <p class="panel-note">
-          {countText(count)} of {counted(result.rows.length, "row")} shown{" "}
-          {!isWall && (
-            <button type="button" class="button quiet" onClick={() => setWanted(2 * wanted)}>
-              Show more
-            </button>
-          )}
-        </p>
-      )}
+      <Rest
+        shares={shareText(shown.length, result.rows.length, "value")}
+        hiddenViolations={hiddenViolations}
+        onMore={isWall ? undefined : () => setWanted(2 * wanted)}
+      />
     </div>
   );
 }

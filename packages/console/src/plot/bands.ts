@@ -1,5 +1,6 @@
 /* Draws texts and booleans as bands, in which each value has a color. */
 
+import { compareNames } from "../ui/format.ts";
 import { type Curve, seriesColor } from "./curve.ts";
 import type { Pen } from "./draw.ts";
 
@@ -22,7 +23,7 @@ export function stateText(state: string): string {
 export function stateColors(curves: readonly Curve[]): ReadonlyMap<string, string> {
   const used = new Set<string>();
   const colors = new Map<string, string>();
-  for (const state of [...new Set(curves.flatMap(({ states }) => states))].sort()) {
+  for (const state of [...new Set(curves.flatMap(({ states }) => states))].sort(compareNames)) {
     const hash = Array.from(state.slice(-16)).reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
     const usual = USUAL_COLORS.filter(([names]) => names.test(state)).map(([, color]) => color);
     const choices = [...usual, ...OTHER_COLORS.slice(hash % OTHER_COLORS.length), ...OTHER_COLORS];

@@ -1,15 +1,20 @@
 /* A bar chart. It is a table, so that screen readers get its labels and values. */
 
 import { Fragment, type JSX } from "preact";
-import { counted } from "../ui/format.ts";
+import { useRef } from "preact/hooks";
+import { useFittingCount } from "../ui/fit.ts";
+import { counted, roundedNumbers } from "../ui/format.ts";
 import { seriesColor } from "./curve.ts";
+import { hiddenViolationsText } from "./limits.ts";
 import { withUnit } from "./names.ts";
-import type { Bar, ResultBars } from "./result-bars.ts";
+import { type Bar, type ResultBars, violationsIn } from "./result-bars.ts";
 import { numberText } from "./scales.ts";
 
 interface BarsProps {
   readonly label: string;
   readonly result: ResultBars;
+  /** Shows only the bars that fit, instead of scrolling. */
+  readonly fits: boolean;
 }
 
 function valueText({ value, unit }: Bar): string {
@@ -34,11 +39,15 @@ function extentOf(bar: Bar, column: readonly Bar[]): { marginLeft: string; width
   };
 }
 
-export function Bars({ label, result: { titles, rows, omitted } }: BarsProps): JSX.Element {
+export function Bars({ label, result, fits }: BarsProps): JSX.Element {
+  const { titles, violations } = result;
+  const box = useRef<HTMLElement>(null);
+  const rows = result.rows.slice(0, useFittingCount(box, "Height", result.rows.length, fits ? result : undefined));
+  const omitted = result.omitted + (result.rows.length - rows.length) * titles.length;
   const columns = titles.map((_, at) => rows.flatMap(({ bars }) => bars[at] ?? []));
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long chart
-    <figure class="bars" tabIndex={0}>
+    <figure class="bars" ref={box} tabIndex={0}>
       <table aria-label={label} style={{ "--rows": rows.length, "--columns": titles.length }}>
         <thead>
           <tr>
@@ -59,16 +68,34 @@ export function Bars({ label, result: { titles, rows, omitted } }: BarsProps): J
               {bars.map((bar, at) => (
                 <Fragment key={at}>
                   <td class="bar">
-                    <div style={{ ...extentOf(bar, columns[at] ?? []), background: seriesColor(at) }} />
+                    <div
+                      style={{
+                        ...extentOf(bar, columns[at] ?? []),
+                        background: bar.limit ? "var(--alarm)" : seriesColor(at),
+                      }}
+                    />
                   </td>
-                  <td title={String(bar.value)}>{valueText(bar)}</td>
+                  <td title={`${roundedNumbers(String(bar.value))} ${bar.limit ?? ""}`.trim()}>
+                    {bar.limit ? (
+                      <strong class="beyond">
+                        {bar.limit.charAt(0)} {valueText(bar)}
+                      </strong>
+                    ) : (
+                      valueText(bar)
+                    )}
+                  </td>
                 </Fragment>
               ))}
             </tr>
           ))}
         </tbody>
       </table>
-      {omitted > 0 && <figcaption class="muted">Not drawn: {counted(omitted, "more value")}.</figcaption>}
+      {omitted > 0 && (
+        <figcaption class="muted">
+          <strong class="hidden-violations">{hiddenViolationsText(violations - violationsIn(rows))}</strong>Not drawn:{" "}
+          {counted(omitted, "more value")}.
+        </figcaption>
+      )}
     </figure>
   );
 }

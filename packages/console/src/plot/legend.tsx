@@ -10,6 +10,7 @@ import { type Lane, scaleLanes } from "./lanes.ts";
 import { shortLabels, withUnit } from "./names.ts";
 import { Swatch } from "./readout.tsx";
 import { hasBars } from "./scales.ts";
+import { ESTIMATED } from "./windows.ts";
 
 /** Beyond this number, the colors repeat so often that a list of them does not help. */
 const MAX_LISTED_STATES = 12;
@@ -36,14 +37,15 @@ interface LegendProps {
   readonly listsLines: boolean;
 }
 
-/** Explains the colors of the lines, the colors of the bands, and the mark of partial windows. */
+/** Explains the colors of the lines, the colors of the bands, and the marks of partial windows and estimates. */
 export function Legend({ picture, listsLines }: LegendProps): JSX.Element | null {
   const { curves, stateColors } = picture;
   const lines = listsLines && !isNamedInLanes(picture) ? curves.filter(({ kind }) => !isBand(kind)) : [];
   const names = namesOf(lines);
   const states = [...stateColors.entries().take(MAX_LISTED_STATES)];
-  const reasons = [...new Set(curves.flatMap(({ partial }) => [...new Set(partial?.values())]))];
-  if (lines.length + states.length + reasons.length === 0) return null;
+  const marks = new Set(curves.flatMap(({ partial }) => [...new Set(partial?.values())]));
+  const reasons = [...marks].filter((reason) => reason !== ESTIMATED);
+  if (lines.length + states.length + marks.size === 0) return null;
   return (
     <ul class="legend" aria-label="Legend">
       {lines.map(({ label, color }, at) => (
@@ -65,6 +67,12 @@ export function Legend({ picture, listsLines }: LegendProps): JSX.Element | null
         <li>
           <span class={hasBars(curves) ? "swatch hatched" : "swatch hollow"} />
           {reasons.length > 1 ? "Partial windows" : "Partial window"}: {reasons.join("; ")}
+        </li>
+      )}
+      {marks.has(ESTIMATED) && (
+        <li>
+          <span class={hasBars(curves) ? "swatch faint" : "swatch hollow"} />
+          Estimated between readings
         </li>
       )}
     </ul>

@@ -7,6 +7,11 @@ function nodesIn(path: string): string[] {
   return path.match(new RegExp(NODE, "g")) ?? [];
 }
 
+/** True if the statement may sort its rows by something other than their names. Its rows then keep their order. */
+export function choosesOrder(sql: string): boolean {
+  return /\bORDER\s+BY\s+(?!(?:device|timeseries)\b(?!\s+DESC))/i.test(sql);
+}
+
 export function withUnit(value: string, unit: string | undefined): string {
   return unit ? `${value} ${unit}` : value;
 }

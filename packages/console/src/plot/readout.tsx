@@ -1,6 +1,7 @@
 /* The exact values at the cursor. */
 
 import type { JSX } from "preact";
+import { roundedNumbers } from "../ui/format.ts";
 import { stateText } from "./bands.ts";
 import { type Cursor, laneOf, type Picture } from "./canvas.ts";
 import { heldAt, isBand, nearest } from "./curve.ts";
@@ -74,7 +75,10 @@ export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Ele
     const own = curve.ys[at] ?? 0;
     const y = layout.places[index]?.(isBand(curve.kind) ? 0.5 : own) ?? 0;
     const color = isBand(curve.kind) ? (stateColors.get(curve.states[own] ?? "") ?? "") : curve.color;
-    const value = withUnit(stateText(text), Number.isNaN(own) ? undefined : curve.unit);
+    const value = withUnit(
+      isBand(curve.kind) ? stateText(text) : roundedNumbers(text),
+      Number.isNaN(own) ? undefined : curve.unit,
+    );
     return { label: curve.label, color, index, time, value, remark, x, y, distance, isHeld: held >= 0 };
   });
   const [title] = near.toSorted((a, b) => a.distance - b.distance || Number(b.time - a.time));

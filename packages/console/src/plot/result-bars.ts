@@ -1,7 +1,9 @@
 /* Turns a result without a time axis into bars. */
 
 import type { Cell, Column, Row } from "../api/sql.ts";
+import { inNaturalOrder } from "../ui/format.ts";
 import { isNumeric } from "./curve.ts";
+import { type Limits, limitText, mostUrgent, urgentFirst } from "./limits.ts";
 import { shortLabels } from "./names.ts";
 import { isLastResult, type Units } from "./units.ts";
 
@@ -11,6 +13,18 @@ const MAX_BAR_COLUMNS = 4;
 export interface Bar {
   readonly value: Cell;
   readonly unit: string | undefined;
+  /** The limit that the value violates. */
+  readonly limit: string | undefined;
+}
+
+export interface BarOptions {
+  /** The units of SELECT LAST, by the index of the row. */
+  readonly rowUnits?: Units | undefined;
+  readonly limits?: Limits | undefined;
+  /** The title of rows like those of SELECT LAST. */
+  readonly title?: string | undefined;
+  /** True if the rows must not be sorted by their names. */
+  readonly keepsOrder?: boolean | undefined;
 }
 
 export interface ResultBars {
@@ -19,20 +33,28 @@ export interface ResultBars {
   readonly rows: readonly { readonly label: string; readonly bars: readonly Bar[] }[];
   /** The number of values that have no bar. */
   readonly omitted: number;
+  /** The number of values beyond a limit, with or without a bar. */
+  readonly violations: number;
 }
 
 export function hasTimeAxis(columns: readonly Column[]): boolean {
   return columns[0]?.type === "TIMESTAMP" && !isLastResult(columns);
 }
 
+export function violationsIn(rows: ResultBars["rows"]): number {
+  return rows.reduce((sum, { bars }) => sum + bars.filter(({ limit }) => limit !== undefined).length, 0);
+}
+
 function barsOf(titles: readonly string[], rows: ResultBars["rows"], values: number): ResultBars {
-  const shown = rows.slice(0, MAX_BARS);
-  const labels = shown.map(({ label }) => label);
+  const first = urgentFirst(rows, (row) => violationsIn([row]) > 0).slice(0, MAX_BARS);
+  const columns = mostUrgent([...titles.keys()], MAX_BAR_COLUMNS, (at) => first.some(({ bars }) => bars[at]?.limit));
+  const labels = first.map(({ label }) => label);
   const short = shortLabels(labels, 1);
   return {
-    titles: shortLabels(titles),
-    rows: shown.map(({ bars }, at) => ({ label: short[at] ?? "", bars })),
-    omitted: values - shown.length * titles.length,
+    titles: shortLabels(columns.map((at) => titles[at] ?? "")),
+    rows: first.map(({ bars }, row) => ({ label: short[row] ?? "", bars: columns.flatMap((at) => bars[at] ?? []) })),
+    omitted: values - first.length * columns.length,
+    violations: violationsIn(rows),
   };
 }
 
@@ -41,35 +63,36 @@ export function resultBars(
   columns: readonly Column[],
   rows: readonly Row[],
   units: Units,
-  rowUnits?: Units,
+  { rowUnits, limits = {}, keepsOrder = false, title = "Last value" }: BarOptions = {},
 ): ResultBars {
-  const barOf = (row: Row | undefined, column: number): Bar => ({
-    value: row?.[column] ?? null,
-    unit: units[column] ?? undefined,
+  const barOf = (value: Cell | undefined = null, unit: Units[number] = null): Bar => ({
+    value,
+    unit: unit ?? undefined,
+    limit: limitText(value, "DOUBLE", limits),
   });
+  const byLabel = (list: ResultBars["rows"]): ResultBars["rows"] =>
+    keepsOrder ? list : inNaturalOrder(list, ({ label }) => label);
   if (isLastResult(columns)) {
-    const list = rows.flatMap(([, path, value = null, type], at) => {
-      const unit = units[2] ?? rowUnits?.[at] ?? undefined;
-      return isNumeric(String(type)) ? { label: String(path), bars: [{ value, unit }] } : [];
-    });
-    return barsOf(["Last value"], list, rows.length);
+    const list = rows.flatMap(([, path, value, type], at) =>
+      isNumeric(String(type)) ? { label: String(path), bars: [barOf(value, units[2] ?? rowUnits?.[at])] } : [],
+    );
+    return barsOf([title], byLabel(list), rows.length);
   }
   const all = columns.map((column, at) => ({ ...column, at }));
   const keys = all.filter(({ name, type }) => !isNumeric(type) || /^\w+\(time\)$/i.test(name));
   const values = all.filter((column) => !keys.includes(column));
   if (values.length === 0 || (keys.length === 0 && rows.length === 1)) {
-    const list = values.map(({ name, at }) => ({ label: name, bars: [barOf(rows[0], at)] }));
-    return barsOf(["Value"], list, values.length);
+    const list = values.map(({ name, at }) => ({ label: name, bars: [barOf(rows[0]?.[at], units[at])] }));
+    return barsOf(["Value"], byLabel(list), values.length);
   }
   const labelOf = (row: Row): string => keys.map(({ at }) => String(row[at] ?? null)).join(" · ");
-  const first = rows.slice(0, MAX_BARS);
   // If the texts do not tell the rows apart, the statement groups by a number, such as that of a batch.
-  if (values.length > 1 && new Set(first.map(labelOf)).size < first.length) keys.push(...values.splice(0, 1));
-  const shown = values.slice(0, MAX_BAR_COLUMNS);
-  const titles = shown.map(({ name }) => name);
-  const list = first.map((row, at) => ({
-    label: labelOf(row) || `Row ${at + 1}`,
-    bars: shown.map((column) => barOf(row, column.at)),
+  if (values.length > 1 && new Set(rows.map(labelOf)).size < rows.length) keys.push(...values.splice(0, 1));
+  const titles = values.map(({ name }) => name);
+  const list = rows.map((row, index) => ({
+    label: labelOf(row) || `Row ${index + 1}`,
+    bars: values.map(({ at }) => barOf(row[at], units[at])),
   }));
-  return barsOf(titles, list, rows.length * values.length);
+  const hasNames = keys.every(({ type }) => type === "TEXT");
+  return barsOf(titles, hasNames ? byLabel(list) : list, rows.length * values.length);
 }

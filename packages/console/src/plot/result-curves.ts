@@ -2,6 +2,7 @@
 
 import type { ResultWindows } from "@ringtide/proto";
 import type { Cell, Column, Row } from "../api/sql.ts";
+import { inNaturalOrder } from "../ui/format.ts";
 import {
   type Curve,
   holds,
@@ -170,13 +171,14 @@ export function* resultCurves(
   const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const offsets = times.map((time) => Number(time - range.from));
   const keys = yield* keyColumns(columns, inRange);
-  const values = columns.map(({ name, type }, at) => ({ name, at, kind: kindOf(type) })).slice(1 + keys);
+  const listed = columns.map(({ name, type }, at) => ({ name, at, kind: kindOf(type) })).slice(1 + keys);
+  const values = inNaturalOrder(listed, ({ name }) => name);
+  const prefixOf = (set: readonly number[]): string => keyPrefix(columns, rows[set[0] ?? 0] ?? [], keys);
   const curves: (Curve & { readonly skipped: number })[] = [];
   let omitted = 0;
-  for (const set of yield* groupsOf(rows, keys)) {
+  for (const set of inNaturalOrder(yield* groupsOf(rows, keys), prefixOf)) {
     yield;
     set.sort((a, b) => (offsets[a] ?? 0) - (offsets[b] ?? 0));
-    const prefix = keyPrefix(columns, rows[set[0] ?? 0] ?? [], keys);
     for (const { name, at, kind } of values) {
       const cellOf = (row: number): Cell => rows[row]?.[at] ?? null;
       if (kind === undefined || !set.some((row) => cellOf(row) !== null)) continue;
@@ -191,7 +193,7 @@ export function* resultCurves(
       const xs = points.times.map((time) => Number(time - range.from));
       yield;
       const head = {
-        label: prefix + name,
+        label: prefixOf(set) + name,
         color: seriesColor(curves.filter((curve) => !isBand(curve.kind)).length),
         unit: options.units?.[at] || undefined,
         kind,

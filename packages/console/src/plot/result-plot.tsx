@@ -7,18 +7,16 @@ import { Empty, Loading } from "../ui/parts.tsx";
 import { Bars } from "./bars.tsx";
 import type { Style } from "./curve.ts";
 import { PlotOptions } from "./legend.tsx";
-import { shortLabels } from "./names.ts";
+import { choosesOrder, shortLabels } from "./names.ts";
 import { Plot } from "./plot.tsx";
-import { hasTimeAxis, resultBars } from "./result-bars.ts";
+import { type BarOptions, hasTimeAxis, resultBars } from "./result-bars.ts";
 import { type CurveOptions, type ResultCurves, resultCurves } from "./result-curves.ts";
 import { resultXy } from "./result-xy.ts";
-import { type Units, useUnits } from "./units.ts";
+import { useUnits } from "./units.ts";
 
-interface ResultPlotProps extends CurveOptions {
+interface ResultPlotProps extends CurveOptions, BarOptions {
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
-  /** The units of SELECT LAST, by the index of the row. */
-  readonly rowUnits?: Units | undefined;
   /** The statement of the result. With it and without `units`, the plot looks the units up. */
   readonly sql?: string | undefined;
   /** The accessible name. */
@@ -27,6 +25,8 @@ interface ResultPlotProps extends CurveOptions {
   readonly onStyle?: (style: Style) => void;
   /** Shrinks to the height of its parent. */
   readonly isCompact?: boolean | undefined;
+  /** Leaves out the bars that do not fit, instead of scrolling. */
+  readonly fits?: boolean | undefined;
 }
 
 /** The longest time for which the preparation of the curves holds up the page. */
@@ -131,14 +131,19 @@ function CurvePlot(props: ResultPlotProps & { readonly label: string }): JSX.Ele
   );
 }
 
+function BarPlot(props: ResultPlotProps & { readonly label: string }): JSX.Element {
+  const { label, columns, rows, units = [], sql = "", fits = false } = props;
+  const bars = resultBars(columns, rows, units, { ...props, keepsOrder: choosesOrder(sql) });
+  if (bars.rows.length === 0)
+    return <NothingToPlot rows={rows} reason="The result has no numbers. Show it as a table." />;
+  return <Bars label={label} result={bars} fits={fits} />;
+}
+
 /** Draws the result of a query, or says why it cannot. It fills a flex column. */
 export function ResultPlot(props: ResultPlotProps): JSX.Element {
   const { columns, rows, sql, style, label = "Plot of the result" } = props;
   const found = useUnits(columns, rows, props.units === undefined ? sql : undefined);
   const units = props.units ?? found.units;
   if (hasTimeAxis(columns) || style === "xy") return <CurvePlot {...props} label={label} units={units} />;
-  const bars = resultBars(columns, rows, units, props.rowUnits ?? found.rowUnits);
-  if (bars.rows.length === 0)
-    return <NothingToPlot rows={rows} reason="The result has no numbers. Show it as a table." />;
-  return <Bars label={label} result={bars} />;
+  return <BarPlot {...props} label={label} units={units} rowUnits={props.rowUnits ?? found.rowUnits} />;
 }

@@ -1,6 +1,7 @@
 /* Turns a result into an XY plot: its first numeric column is the x-axis, and each further one a cloud of points. */
 
 import type { Column, Row } from "../api/sql.ts";
+import { inNaturalOrder } from "../ui/format.ts";
 import { type Curve, isNumeric, kindOf, MAX_CURVES, seriesColor, valuesOf, type XAxis } from "./curve.ts";
 import { hasTimeAxis } from "./result-bars.ts";
 import { type CurveOptions, groupsOf, keyPrefix, type ResultCurves } from "./result-curves.ts";
@@ -46,7 +47,8 @@ export function* resultXy(
   const curves: Curve[] = [];
   let omitted = 0;
   let skipped = places.filter(Number.isNaN).length;
-  for (const group of yield* groupsOf(rows, keys)) {
+  const prefixOf = (group: readonly number[]): string => keyPrefix(columns, rows[group[0] ?? 0] ?? [], keys);
+  for (const group of inNaturalOrder(yield* groupsOf(rows, keys), prefixOf)) {
     const sorted = group
       .filter((row) => !Number.isNaN(places[row]))
       .sort((a, b) => (places[a] ?? 0) - (places[b] ?? 0));
@@ -59,7 +61,7 @@ export function* resultXy(
       const kind = kindOf(type) ?? "real";
       const cells = own.map((_, point) => rowOf(point)[at] ?? null);
       const curve = {
-        label: keyPrefix(columns, rowOf(0), keys) + name,
+        label: prefixOf(group) + name,
         color: seriesColor(curves.length),
         unit: units[at] || undefined,
         kind,

@@ -5,6 +5,7 @@ import type { Cell } from "../api/sql.ts";
 import { type Curve, usualInterval, valuesOf } from "./curve.ts";
 import type { Pen } from "./draw.ts";
 import type { Range } from "./time.ts";
+import { ESTIMATED } from "./windows.ts";
 
 /** A day with a clock change, or a long month, is at most this much longer than usual. */
 const MAX_STRETCH = 1.2;
@@ -72,18 +73,32 @@ function drawHatched(area: Path2D, { context, ratio }: Pen): void {
   context.restore();
 }
 
-/** Uses the context's current colors. The bars of partial windows are hatched. */
+function drawFaint(area: Path2D, { context, ratio }: Pen): void {
+  context.save();
+  context.lineWidth = ratio;
+  context.setLineDash([3 * ratio, 2 * ratio]);
+  context.stroke(area);
+  context.globalAlpha = 0.25;
+  context.fill(area);
+  context.restore();
+}
+
+/** Uses the context's current colors. The bars of partial windows are hatched, and estimates are faint. */
 export function drawBars(curve: Curve, lane: readonly Curve[], pen: Pen): void {
   const { context, x, y } = pen;
   const zero = Math.round(y(-Number(curve.origin)));
   const hatched = new Path2D();
+  const faint = new Path2D();
   curve.ys.forEach((value, at) => {
     if (Number.isNaN(value)) return;
     const [left = 0, right = 0] = barEdges(curve, at, lane).map((edge) => Math.round(x(edge)));
     // A value of zero keeps a line, which tells it from a window without a value.
     const height = Math.round(y(value)) - zero || -1;
-    if (curve.partial?.has(at)) hatched.rect(left, zero, Math.max(1, right - left), height);
-    else context.fillRect(left, zero, Math.max(1, right - left), height);
+    const reason = curve.partial?.get(at);
+    if (reason === undefined) context.fillRect(left, zero, Math.max(1, right - left), height);
+    else (reason === ESTIMATED ? faint : hatched).rect(left, zero, Math.max(1, right - left), height);
   });
-  if (curve.partial?.size) drawHatched(hatched, pen);
+  if (!curve.partial?.size) return;
+  drawHatched(hatched, pen);
+  drawFaint(faint, pen);
 }

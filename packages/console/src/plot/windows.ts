@@ -7,6 +7,8 @@ import type { Curve } from "./curve.ts";
 import { type Clock, floorTo, shortTimeText, ticksOf } from "./time.ts";
 
 export const IN_PROGRESS = "in progress";
+/** A reason of its own kind: the window is whole, but its meter had an outage. */
+export const ESTIMATED = "estimated between readings";
 
 /** Returns why the window of the row at this time is partial, or undefined if it is whole. */
 export type PartialReason = (time: bigint) => string | undefined;
@@ -41,7 +43,9 @@ export function withPartialWindows<Marked extends Curve>(curve: Marked, reasonAt
   }
   const read: Curve["read"] = (at) => {
     const [time, value] = curve.read(at);
-    return partial.has(at) ? [time, value, `partial window: ${partial.get(at)}`] : [time, value];
+    const reason = partial.get(at);
+    if (reason === undefined) return [time, value];
+    return [time, value, reason === ESTIMATED ? reason : `partial window: ${reason}`];
   };
   return { ...curve, partial, read };
 }

@@ -1,6 +1,7 @@
 /* The exact values of the point of an XY plot that is nearest to the cursor. */
 
 import type { JSX } from "preact";
+import { roundedNumbers } from "../ui/format.ts";
 import type { Cursor, Picture } from "./canvas.ts";
 import type { XAxis } from "./curve.ts";
 import { withUnit } from "./names.ts";
@@ -38,11 +39,11 @@ export function XyReadout({ picture, xAxis, cursor, area }: XyReadoutProps): JSX
       <div class="readout" role="status" style={cornerOf(area, nearest)}>
         <strong>{title}</strong>
         <p>
-          <span class="name">{xAxis.label}</span> <strong>{withUnit(xValue, xAxis.unit)}</strong>
+          <span class="name">{xAxis.label}</span> <strong>{withUnit(roundedNumbers(xValue), xAxis.unit)}</strong>
         </p>
         <p>
           <Swatch color={curve.color} />
-          <span class="name">{curve.label}</span> <strong>{withUnit(value, curve.unit)}</strong>
+          <span class="name">{curve.label}</span> <strong>{withUnit(roundedNumbers(value), curve.unit)}</strong>
           {remark !== undefined && <small> ({remark})</small>}
         </p>
       </div>

@@ -1,8 +1,8 @@
-/* Traces the columns of a result to their series, to find their units and their values before the time range. */
+/* Traces the columns of a result to their series, to find their keys, units and their values before the time range. */
 
 import { splitSeries } from "@ringtide/common";
 import type { PanelResult } from "@ringtide/proto";
-import { callsIn, type SelectStatement } from "@ringtide/sql";
+import { callsIn, hasEpisodes, isGroupKey, type SelectStatement, type Statement } from "@ringtide/sql";
 
 type Rows = PanelResult["rows"];
 
@@ -13,9 +13,37 @@ const KEEPS_UNIT =
 /** Captures the functions and the series of a name such as `round(avg(root.a.d.s), 1)`. */
 const NESTED_CALLS = /^((?:\w+\()*)((?:"[^"]*"|[^\s(),"])+)(?:(?:,[^()]*)?\))*$/;
 
+/** Returns the names that the keys of a statement can have: the device, the tags, and the values that it groups by. */
+function keyNamesOf(select: SelectStatement): string[] {
+  const { items, subquery, alignByTags, groupByTags } = select;
+  const inherited = subquery === undefined ? ["Device", "Level"] : keyNamesOf(subquery.select);
+  const selected = items.flatMap(({ expression, alias }) => {
+    // The value of an episode is a state that changes, and names no line.
+    const isGroup = isGroupKey(expression) && !hasEpisodes(select);
+    const source = isGroup ? expression.inputs[0] : expression;
+    const name = source?.kind === "series" ? source.path.text : undefined;
+    const isKey = isGroup || inherited.some((key) => key.toLowerCase() === name?.toLowerCase());
+    return isKey ? (alias ?? name ?? []) : [];
+  });
+  return [...inherited, ...(alignByTags?.keys ?? groupByTags ?? []), ...selected];
+}
+
+/** Counts the leading columns that say what a row is about. The last column is always a value. */
+export function keyColumnsOf(statement: Statement, columns: PanelResult["columns"]): number {
+  const names = statement.kind === "select" ? keyNamesOf(statement) : undefined;
+  const isKey = ({ name, type }: PanelResult["columns"][number]): boolean =>
+    names === undefined ? type === "TEXT" : names.some((key) => name === key || name.endsWith(`.${key}`));
+  return Math.max(
+    0,
+    columns.findIndex((column, at) => !isKey(column) || at === columns.length - 1),
+  );
+}
+
 interface Origin {
   /** The functions that are applied to the series. */
   readonly functions: readonly string[];
+  /** As the column names it. */
+  readonly series: string;
   readonly matches: (path: string) => boolean;
 }
 
@@ -29,7 +57,7 @@ function originOf(column: string, { items, from, alignByDevice, alignByTags }: S
   const patterns = series.startsWith("root.") ? [series] : parents.map((parent) => `${parent}.${series}`);
   // Only paths that the statement reads are tested, so the part after the last wildcard tells them apart.
   const endings = patterns.map((pattern) => pattern.slice(pattern.lastIndexOf("*") + 1));
-  return { functions, matches: (path) => endings.some((ending) => path.endsWith(ending)) };
+  return { functions, series, matches: (path) => endings.some((ending) => path.endsWith(ending)) };
 }
 
 /** Reads the rows of SHOW TIMESERIES. Returns the tag or attribute `unit` by the path and alias of each series. */
@@ -51,8 +79,10 @@ export function unitOf(
   units: ReadonlyMap<string, string | null>,
 ): string | null {
   if (units.has(column)) return units.get(column) ?? null;
-  const { functions, matches } = originOf(column, select);
+  const { functions, series, matches } = originOf(column, select);
   if (!functions.every((name) => KEEPS_UNIT.test(name))) return null;
+  // A fleet has thousands of columns, which must not each search all series.
+  if (series === "" || units.has(series)) return units.get(series) ?? null;
   const [unit = null, other] = new Set([...units.keys()].filter(matches).map((path) => units.get(path)));
   return other === undefined ? unit : null;
 }

@@ -107,7 +107,7 @@ function reduce(batch: ColumnBatch, keyColumns: number, windowTicks: number): Co
 }
 
 /** Groups the numbers of the rows by their keys. */
-function linesOf({ rows, columns }: ColumnBatch, keyColumns: number): readonly Uint32Array[] {
+export function linesOf({ rows, columns }: ColumnBatch, keyColumns: number): readonly Uint32Array[] {
   if (columns.slice(0, keyColumns).every((column) => isConstant(column, rows))) {
     const all = new Uint32Array(rows);
     for (let row = 0; row < rows; row++) all[row] = row;

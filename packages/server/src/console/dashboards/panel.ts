@@ -11,10 +11,24 @@ import { MIN_TIME } from "@ringtide/tsfile";
 import { upgradedPanelText } from "../../operator/dashboards.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { lastAsRows, unitOf } from "./columns.ts";
+import { MAX_LISTED } from "./newest.ts";
 import { resolveRange } from "./ranges.ts";
-import { PanelReader, type Table } from "./reader.ts";
-import { forKind, lastOf, mayEndEarly, orderByTime, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
+import { MAX_COLUMNS, MAX_ROWS, PanelReader, type Table } from "./reader.ts";
+import {
+  allowsNewestFirst,
+  byDevice,
+  forKind,
+  hasPeriods,
+  lastOf,
+  mayEndEarly,
+  orderByTime,
+  ownRangeOf,
+  selectsWholeSeries,
+  withRange,
+  withTimesOfLastValues,
+} from "./statement.ts";
 import { readUnits } from "./units.ts";
+import { valueTable } from "./values.ts";
 import { notesOnInnerWindows, resultWindows, type WindowOptions, withWholeFirstWindow } from "./windows.ts";
 
 export async function parsePanel(
@@ -43,61 +57,133 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const statement = await parsePanel(request, session, sql);
   const reader = new PanelReader(request, session, sql);
   const now = cluster.time.nowTicks();
-  const nowMs = msOfTicks(now, precision);
-  if (statement.kind !== "select") {
-    const table = await reader.read(statement);
-    return { ...table, before: [], units: table.columns.map(() => null), nowMs, hasOwnRange: false };
+  if (statement.kind === "select") {
+    const options = { precision, zone: session.zone, now };
+    return selectedResult(statement, kind, { reader, period, options, notes: new Set() });
   }
+  const rest = { before: [], nowMs: msOfTicks(now, precision), hasOwnRange: false };
+  if (kind === "value")
+    return { ...valueTable(await reader.readValues(statement), []), ...rest, computedFrom: "points" };
+  const { isTooWide: _, ...table } = await reader.read(statement);
+  return { ...table, ...rest, units: table.columns.map(() => null) };
+}
 
-  const options = { precision, zone: session.zone, now };
+interface PanelRun {
+  readonly reader: PanelReader;
+  readonly period: DashboardRange;
+  readonly options: WindowOptions;
+  /** Those that come after the notes of the statement. */
+  readonly notes: Set<string>;
+}
+
+/** Runs a query for details. If it fails, the panel gets a note and keeps its rows. */
+async function lookUp<Result>(subject: string, query: Promise<Result>, run: PanelRun): Promise<Result | undefined> {
+  try {
+    return await query;
+  } catch (error) {
+    if (!(error instanceof RingtideError)) throw error;
+    run.notes.add(`${subject} could not be read: ${error.message}`);
+    return undefined;
+  }
+}
+
+/** Finds the oldest or the newest of the last points of the series that the statement reads. */
+async function lastPoint(
+  select: SelectStatement,
+  direction: "asc" | "desc",
+  run: PanelRun,
+): Promise<PanelResult["oldest"]> {
+  const { reader, options } = run;
+  const query = { ...lastOf(select), orderBy: orderByTime(direction), limit: 1 };
+  if (query.items.length === 0) return undefined;
+  const row = (await lookUp("the age of the values", reader.read(query), run))?.rows[0];
+  if (row === undefined) return undefined;
+  const time = parseTimestamp(String(row[0]), options);
+  return { series: String(row[1]), timeMs: msOfTicks(time, options.precision) };
+}
+
+async function selectedResult(statement: ParsedSelect, kind: Panel["kind"], run: PanelRun): Promise<PanelResult> {
+  const { reader, period, options, notes } = run;
+  const { now, precision } = options;
   const ownRange = ownRangeOf(statement, now);
   const range = ownRange ?? panelRange(statement, period, options);
   const isCurrent = range.to + 1n >= now;
   const select = adapted(statement, kind, ownRange === undefined ? range : undefined, isCurrent);
   const hasLength = range.from <= range.to;
-  const plotted = kind !== "table" && !select.last && hasLength ? range : undefined;
-  const table = await reader.read(select, { plotted, isSampled: kind === "xy", takesHints: true });
+  // This is read first, so that a value which is older than it has been superseded, and was not merely read earlier.
+  const listsAges = select.last && (kind === "value" || kind === "table");
+  const oldest = isCurrent && !listsAges ? await lastPoint(select, "asc", run) : undefined;
+  const table =
+    kind === "value" && !select.last
+      ? await computedValues(select, run)
+      : await rowsOf(select, kind, hasLength ? range : undefined, run);
+  if (table === undefined) {
+    if (kind === "table") notes.add("the result has too many columns, so the newest value of each is listed");
+    return selectedResult(statement, "value", run);
+  }
+  for (const note of notesOnInnerWindows(select, options)) notes.add(note);
   const windows = resultWindows(select, options);
-
-  const notes = new Set([...table.notes, ...notesOnInnerWindows(select, options)]);
-  const lookUp: LookUp = async (subject, query) => {
-    try {
-      return (await reader.read(query)).rows;
-    } catch (error) {
-      if (!(error instanceof RingtideError)) throw error;
-      notes.add(`${subject} could not be read: ${error.message}`);
-      return [];
-    }
-  };
-  const last = lastOf(select);
-  const lastPoint = async (direction: "asc" | "desc"): Promise<PanelResult["oldest"]> => {
-    if (!isCurrent || last.items.length === 0) return undefined;
-    const [row] = await lookUp("the age of the values", { ...last, orderBy: orderByTime(direction), limit: 1 });
-    if (row === undefined) return undefined;
-    const time = parseTimestamp(String(row[0]), options);
-    return { series: String(row[1]), timeMs: msOfTicks(time, precision) };
-  };
-  const newest = await lastPoint("desc");
-  const listsTimes = select.last
-    ? kind === "value" || kind === "table"
-    : kind === "table" && table.columns[0]?.name === "Time";
-  const oldest = listsTimes ? undefined : await lastPoint("asc");
+  const newest = isCurrent ? await lastPoint(select, "desc", run) : undefined;
+  const listsTimes = kind === "table" && table.columns[0]?.name === "Time";
   const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
-  const beforeQuery = withRange(last, { from: MIN_TIME, to: range.from - 1n });
-  const before = looksBack ? await lookUp("the values before the range", beforeQuery) : [];
+  const beforeQuery = withRange(lastOf(select), { from: MIN_TIME, to: range.from - 1n });
+  const before = looksBack
+    ? await lookUp("the values before the range", reader.read(beforeQuery, { maxRows: MAX_ROWS }), run)
+    : undefined;
   return {
     ...table,
-    ...(await unitsOf(select, table, lookUp)),
-    before: lastAsRows(before, select, table.columns),
-    nowMs,
+    before: lastAsRows(before?.rows ?? [], select, table.columns),
+    nowMs: msOfTicks(now, precision),
     ...(hasLength && { range: { from: String(range.from), to: String(range.to + 1n) } }),
     ...(windows && { windows }),
     hasOwnRange: ownRange !== undefined,
     ...(newest && { newestMs: newest.timeMs }),
-    ...(oldest && { oldest }),
+    ...(oldest && !listsTimes && { oldest }),
     mayEndEarly: mayEndEarly(statement, range.to, now),
-    notes: [...notes],
+    notes: [...new Set([...table.notes, ...notes])],
   };
+}
+
+type Content = Table & Pick<PanelResult, "units" | "rowUnits" | "computedFrom">;
+
+/** Returns undefined if the result is not plotted over time, and has more columns than anybody could read. */
+async function rowsOf(
+  select: SelectStatement,
+  kind: Panel["kind"],
+  range: TimeRange | undefined,
+  run: PanelRun,
+): Promise<Content | undefined> {
+  const { isTooWide, ...table } = await run.reader.read(select, {
+    plotted: kind === "table" || select.last ? undefined : range,
+    isSampled: kind === "xy",
+    takesHints: true,
+    keepsNewest: kind === "table" && allowsNewestFirst(select),
+  });
+  if (isTooWide && kind !== "xy") return undefined;
+  const known = await unitsOf(select, run);
+  const units = table.columns.map(({ name }) => (select.last ? null : unitOf(name, select, known)));
+  if (!select.last) return { ...table, units };
+  return { ...table, units, rowUnits: table.rows.map(([, series]) => unitOf(String(series), select, known)) };
+}
+
+async function computedValues(statement: SelectStatement, run: PanelRun): Promise<Content> {
+  const { reader, options } = run;
+  const known = await unitsOf(statement, run);
+  // Joined by time, devices with their own timestamps give a number of cells that grows with the square of the fleet.
+  const select = known.size > MAX_COLUMNS ? byDevice(statement) : statement;
+  const values = await reader.readValues(select, { takesHints: true });
+  const timesQuery = values.hasTime ? undefined : withTimesOfLastValues(select);
+  const times = timesQuery && (await lookUp("the age of the values", reader.readValues(timesQuery), run));
+  const units = values.columns.map(({ name }) => unitOf(name, select, known));
+  const table = valueTable(values, units, times);
+  if (resultWindows(select, options) !== undefined) return { ...table, computedFrom: "windows" };
+  return { ...table, computedFrom: hasPeriods(select) ? "periods" : "points" };
+}
+
+function unitsOf(select: SelectStatement, run: PanelRun): Promise<ReadonlyMap<string, string | null>> {
+  const read = async (query: Statement): Promise<Table["rows"]> =>
+    (await lookUp("the units", run.reader.read(query, { maxRows: MAX_LISTED }), run))?.rows ?? [];
+  return readUnits(select, read, MAX_LISTED);
 }
 
 /** Nobody chose the start of "Last 24 hours", so it may move. Other ranges are exact, and their partial windows are marked. */
@@ -105,9 +191,6 @@ function panelRange(select: SelectStatement, period: DashboardRange, options: Wi
   const range = resolveRange(period, options.now, options);
   return "lastMs" in period ? withWholeFirstWindow(select, range, options) : range;
 }
-
-/** Runs a query for details. If it fails, the panel gets a note and keeps its rows. */
-type LookUp = (subject: string, query: Statement) => Promise<Table["rows"]>;
 
 type ParsedSelect = ParsedStatement & SelectStatement;
 
@@ -125,15 +208,4 @@ function adapted(
   if (range === undefined) return select;
   if (!select.last) return withRange(select, range);
   return isCurrent ? select : withRange(select, { from: MIN_TIME, to: range.to });
-}
-
-async function unitsOf(
-  select: SelectStatement,
-  table: Table,
-  lookUp: LookUp,
-): Promise<Pick<PanelResult, "units" | "rowUnits">> {
-  const known = await readUnits(select, (query) => lookUp("the units", query));
-  const units = table.columns.map(({ name }) => (select.last ? null : unitOf(name, select, known)));
-  if (!select.last) return { units };
-  return { units, rowUnits: table.rows.map(([, series]) => unitOf(String(series), select, known)) };
 }

@@ -5,21 +5,34 @@ import { assert, counted, Deadline, Pacer, RingtideError, utf8Text } from "@ring
 import type { PanelResult } from "@ringtide/proto";
 import { noteText, type ResultSet, type TimeRange } from "@ringtide/query";
 import type { Session } from "@ringtide/session";
-import { hasValueGroups, type SelectStatement, type Statement } from "@ringtide/sql";
-import type { ColumnBatch } from "@ringtide/tsfile";
-import { TextBuffer } from "@ringtide/tsfile/text";
+import type { Statement } from "@ringtide/sql";
+import type { Column, ColumnBatch } from "@ringtide/tsfile";
+import { type ResultShape, shownCell, TextBuffer, textOf } from "@ringtide/tsfile/text";
 import { formatOf } from "../../sql-route/formats.ts";
-import { fallbackNotes, shapeOf } from "../../sql-route/response.ts";
+import { fallbackNotes, type RowsResult, shapeOf } from "../../sql-route/response.ts";
 import type { ConsoleRequest } from "../call.ts";
-import { Downsampler, MAX_PLOT_ROWS, MAX_RESULT_BYTES } from "./downsample.ts";
+import { keyColumnsOf } from "./columns.ts";
+import { Downsampler, MAX_PLOT_ROWS } from "./downsample.ts";
+import { MAX_CHARACTERS, MAX_LISTED, NewestRows, NewestValues, type SeriesEntry } from "./newest.ts";
 import { RowSampler } from "./row-sampler.ts";
 
 const TIMEOUT_MS = 20_000;
 export const MAX_ROWS = 1000;
-const MAX_COLUMNS = 100;
+export const MAX_COLUMNS = 100;
 const MAX_PLOT_COLUMNS = 24;
 
-export type Table = Pick<PanelResult, "columns" | "rows" | "isReduced" | "isTruncated" | "notes">;
+export type Table = Pick<
+  PanelResult,
+  "columns" | "rows" | "keyColumns" | "totalRows" | "isReduced" | "isTruncated" | "notes"
+>;
+
+/** The newest value of each column and key of a result. */
+export interface Values extends ResultShape, Pick<Table, "isTruncated" | "notes"> {
+  readonly entries: ReadonlyMap<string, SeriesEntry>;
+}
+
+/** Returns a function that writes a row of the batch as JSON. */
+type JsonOf = (batch: ColumnBatch) => (row: number) => string;
 
 interface ReadOptions {
   /** A long result with times is downsampled over this range before it is truncated. */
@@ -28,6 +41,10 @@ interface ReadOptions {
   readonly isSampled?: boolean;
   /** Only for the panel's own statement, because hints quote its text. */
   readonly takesHints?: boolean;
+  /** Puts the newest rows of all devices or tag sets first, and keeps those of a long result. */
+  readonly keepsNewest?: boolean;
+  /** By default, this depends on whether the result has a row for each time or for each device. */
+  readonly maxRows?: number;
 }
 
 export class PanelReader {
@@ -49,8 +66,60 @@ export class PanelReader {
     this.#pacer = new Pacer(clock);
   }
 
-  async read(statement: Statement, options: ReadOptions = {}): Promise<Table> {
-    const { plotted, isSampled = false, takesHints = false } = options;
+  /** `isTooWide` says that a result which is not plotted lacks columns. */
+  async read(statement: Statement, options: ReadOptions = {}): Promise<Table & { readonly isTooWide: boolean }> {
+    const { plotted, isSampled = false, takesHints = false, keepsNewest = false } = options;
+    const result = await this.#perform(statement, takesHints);
+    const { hasTime, columns: all } = shapeOf(result);
+    const isPlot = plotted !== undefined && (hasTime || isSampled) && statement.kind === "select";
+    const isList = statement.kind === "select" && (statement.last || !hasTime);
+    const { maxRows = isList ? MAX_LISTED : MAX_ROWS } = options;
+    const columns = all.slice(0, isPlot ? MAX_PLOT_COLUMNS : MAX_COLUMNS);
+    const keys = keyColumnsOf(statement, columns);
+    const batches = this.#batches(result.rows, columns.length);
+    const jsonOf = this.#jsonOf({ columns, hasTime });
+    const isTooWide = !isPlot && columns.length < all.length;
+    let reduction: Reduction | undefined;
+    if (isPlot) reduction = await (isSampled ? sample(batches) : downsample(batches, plotted, keys));
+    const { lacksRows, ...kept } =
+      keepsNewest && hasTime && keys > 0
+        ? await newestRows(batches, keys, jsonOf)
+        : await this.#firstRows(reduction?.batches ?? batches, isPlot ? MAX_PLOT_ROWS : maxRows, jsonOf);
+    const limits: string[] = [];
+    if (lacksRows || reduction?.lacksRows === true) limits.push(counted(kept.rows.length, "row"));
+    if (columns.length < all.length) limits.push(`${columns.length} of ${counted(all.length, "column")}`);
+    const notes = limits.length > 0 ? [truncationNote(limits.join(" and "))] : [];
+    if (reduction?.note !== undefined) notes.push(reduction.note);
+    return {
+      columns: hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...columns] : columns,
+      ...kept,
+      keyColumns: keys,
+      isReduced: reduction?.isReduced === true,
+      isTruncated: limits.length > 0,
+      isTooWide,
+      notes: [...notes, ...notesOf(result)],
+    };
+  }
+
+  /** Times are ticks, also those in cells. */
+  async readValues(statement: Statement, { takesHints = false }: ReadOptions = {}): Promise<Values> {
+    const result = await this.#perform(statement, takesHints);
+    const { hasTime, columns } = shapeOf(result);
+    const values = new NewestValues(keyColumnsOf(statement, columns));
+    let isTruncated = false;
+    for await (const batch of this.#batches(result.rows, columns.length)) {
+      isTruncated = !values.add(batch, (row, at) => {
+        const value = shownCell(batch.columns[at] as Column, columns[at]?.type, row, String);
+        return value === null ? null : textOf(value);
+      });
+      if (isTruncated) break;
+    }
+    const { entries } = values;
+    const notes = isTruncated ? [truncationNote(counted(entries.size, "value"))] : [];
+    return { hasTime, columns, entries, isTruncated, notes: [...notes, ...notesOf(result)] };
+  }
+
+  async #perform(statement: Statement, takesHints: boolean): Promise<RowsResult> {
     const { serving, signal } = this.#request;
     const result = await serving.sessions.perform(this.#session, statement, {
       sql: this.#sql,
@@ -63,51 +132,41 @@ export class PanelReader {
       signal,
     });
     assert(result.kind === "rows", "a statement that only reads returns rows");
-    const { hasTime, columns: all } = shapeOf(result);
-    const isPlot = plotted !== undefined && (hasTime || isSampled) && statement.kind === "select";
-    const columns = all.slice(0, isPlot ? MAX_PLOT_COLUMNS : MAX_COLUMNS);
-    const batches = this.#batches(result.rows, columns.length);
-    let reduction: Reduction | undefined;
-    if (isPlot && isSampled) reduction = await sample(batches);
-    else if (isPlot) reduction = await downsample(batches, plotted, keyColumnsOf(statement, columns));
-    const style = { zone: this.#session.zone, precision: serving.cluster.record.precision, forSpreadsheets: false };
-    const format = formatOf({ columns, hasTime }, { ...style, format: "json", timeFormat: "iso" });
-    const rows: Table["rows"][number][] = [];
+    return result;
+  }
+
+  #jsonOf(shape: ResultShape): JsonOf {
+    const { precision } = this.#request.serving.cluster.record;
+    const style = { zone: this.#session.zone, precision, forSpreadsheets: false };
+    const format = formatOf(shape, { ...style, format: "json", timeFormat: "iso" });
     const line = new TextBuffer();
-    let characters = 0;
-    let lacksRows = reduction?.lacksRows === true;
-    for await (const batch of reduction?.batches ?? batches) {
+    return (batch) => {
       const writer = format.rowsOf(batch);
-      let row = 0;
-      for (; row < batch.rows && rows.length < (isPlot ? MAX_PLOT_ROWS : MAX_ROWS); row++) {
-        if (this.#pacer.isDue) await this.#pacer.pace();
+      return (row) => {
         writer.write(line, row, row + 1);
-        const json = utf8Text(line.take());
-        characters += json.length;
-        // As JSON, a number takes up to three times its bytes.
-        if (characters > 3 * MAX_RESULT_BYTES) break;
-        rows.push(JSON.parse(json) as Table["rows"][number]);
-      }
-      lacksRows ||= row < batch.rows;
-      if (row < batch.rows) break;
-    }
-    const limits: string[] = [];
-    if (lacksRows) limits.push(counted(rows.length, "row"));
-    if (columns.length < all.length) limits.push(`${columns.length} of ${counted(all.length, "column")}`);
-    const notes =
-      limits.length > 0 ? [`the result is too large: only its first ${limits.join(" and ")} are shown`] : [];
-    if (reduction?.note !== undefined) notes.push(reduction.note);
-    return {
-      columns: hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...columns] : columns,
-      rows,
-      isReduced: reduction?.isReduced === true,
-      isTruncated: limits.length > 0,
-      notes: [
-        ...notes,
-        ...fallbackNotes(result),
-        ...[...(result.rows.notes ?? []), ...(result.rows.finalNotes?.() ?? [])].map(noteText),
-      ],
+        return utf8Text(line.take());
+      };
     };
+  }
+
+  async #firstRows(
+    batches: AsyncIterable<ColumnBatch> | Iterable<ColumnBatch>,
+    maxRows: number,
+    jsonOf: JsonOf,
+  ): Promise<KeptRows> {
+    const rows: Row[] = [];
+    let characters = 0;
+    for await (const batch of batches) {
+      const jsonAt = jsonOf(batch);
+      for (let row = 0; row < batch.rows; row++) {
+        if (this.#pacer.isDue) await this.#pacer.pace();
+        const json = jsonAt(row);
+        characters += json.length;
+        if (rows.length === maxRows || characters > MAX_CHARACTERS) return { rows, lacksRows: true };
+        rows.push(JSON.parse(json) as Row);
+      }
+    }
+    return { rows, lacksRows: false };
   }
 
   async *#batches({ batches }: ResultSet, columnCount: number): AsyncGenerator<ColumnBatch> {
@@ -127,6 +186,33 @@ export class PanelReader {
     const advice = "choose a shorter time range, or aggregate with GROUP BY time()";
     throw new RingtideError("QUERY_TIMEOUT", `the panel took longer than ${timeoutMs / 1000} s: ${advice}`);
   }
+}
+
+function notesOf(result: RowsResult): string[] {
+  const { notes = [], finalNotes } = result.rows;
+  return [...fallbackNotes(result), ...[...notes, ...(finalNotes?.() ?? [])].map(noteText)];
+}
+
+function truncationNote(shown: string): string {
+  return `the result is too large: only its first ${shown} are shown`;
+}
+
+type Row = Table["rows"][number];
+
+interface KeptRows extends Pick<Table, "rows" | "totalRows"> {
+  /** True if the end of the result was not read. */
+  readonly lacksRows: boolean;
+}
+
+async function newestRows(batches: AsyncIterable<ColumnBatch>, keys: number, jsonOf: JsonOf): Promise<KeptRows> {
+  const newest = new NewestRows(keys, MAX_ROWS);
+  let lacksRows = false;
+  for await (const batch of batches) {
+    lacksRows = !newest.add(batch, jsonOf(batch));
+    if (lacksRows) break;
+  }
+  const rows = newest.rows.map(({ text }) => JSON.parse(String(text)) as Row);
+  return { rows, lacksRows, ...(rows.length < newest.seenRows && { totalRows: newest.seenRows }) };
 }
 
 /** The rows that remain of a plot's result. */
@@ -150,14 +236,4 @@ async function sample(batches: AsyncIterable<ColumnBatch>): Promise<Reduction> {
   const { isReduced, keptRows, seenRows } = sampler;
   const note = `the plot has a random sample of ${counted(keptRows, "row")} out of ${seenRows.toLocaleString("en-US")}, and may lack outliers`;
   return { batches: sampler.batches, isReduced, lacksRows: false, ...(isReduced && { note }) };
-}
-
-/** Counts the leading columns that tell the lines of a plot apart. */
-function keyColumnsOf(select: SelectStatement, columns: Table["columns"]): number {
-  if (select.subquery !== undefined || hasValueGroups(select))
-    return Math.max(
-      0,
-      columns.findIndex(({ type }, at) => type !== "TEXT" || at === columns.length - 1),
-    );
-  return select.alignByDevice ? 1 : ((select.alignByTags?.keys ?? select.groupByTags)?.length ?? 0);
 }

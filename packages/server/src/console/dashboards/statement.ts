@@ -3,6 +3,7 @@
 import type { Panel } from "@ringtide/proto";
 import { earlier, later, predicateOf, splitByTime, type TimeRange, withinRange } from "@ringtide/query";
 import {
+  callOf,
   callsIn,
   type Expression,
   fixTime,
@@ -72,6 +73,44 @@ export function mayEndEarly(select: SelectStatement, end: bigint, now: bigint): 
   // `time < now()` ends one tick before the range.
   if (boundsOf(where, now).to + 1n < end) return true;
   return subquery !== undefined && mayEndEarly(subquery.select, end, now);
+}
+
+/** True if a table may put the newest rows of all devices first, because the statement chooses no other rows or order. */
+export function allowsNewestFirst(select: SelectStatement): boolean {
+  const { last, orderBy = [], limit, offset, subquery } = select;
+  if (last || limit !== undefined || offset > 0) return false;
+  const isByTime = orderBy.every(({ expression, descending }) => expression.kind === "time" && descending);
+  return isByTime && (subquery === undefined || allowsNewestFirst(subquery.select));
+}
+
+/** True if the times of the rows are the starts of episodes or data-driven windows. */
+export function hasPeriods({ groupByRows, subquery }: SelectStatement): boolean {
+  return groupByRows !== undefined || (subquery !== undefined && hasPeriods(subquery.select));
+}
+
+/**
+ * Returns a statement with the same columns, in which those that are computed from `last_value` of one series are
+ * replaced by its `max_time`. Returns undefined if there is no such column.
+ */
+export function withTimesOfLastValues(select: SelectStatement): SelectStatement | undefined {
+  const items = select.items.map((item) => {
+    const [call, other] = callsIn(item.expression).filter((each) => isAggregate(each.function));
+    const input = call?.function === "last_value" && other === undefined ? call.inputs[0] : undefined;
+    return input?.kind === "series" ? { expression: callOf("max_time", [input]), alias: undefined } : item;
+  });
+  if (select.subquery !== undefined || items.every((item, at) => item === select.items[at])) return undefined;
+  // These clauses may name the replaced columns. They only choose among the rows.
+  return { ...select, items, having: undefined, orderBy: undefined, limit: undefined, offset: 0 };
+}
+
+/** Adds ALIGN BY DEVICE to a statement that computes the points of each device by itself. Returns others unchanged. */
+export function byDevice(select: SelectStatement): SelectStatement {
+  const { items, where, fill, withoutNull, columnLimit, columnOffset, alignByTags, disableAlign } = select;
+  const names = [where, ...items.map(({ expression }) => expression)].flatMap(seriesIn);
+  const hasOnlyMeasurements = names.every(({ text }) => !/[.*]/.test(text));
+  const hasOtherClauses =
+    (fill[0] ?? withoutNull ?? columnLimit ?? columnOffset ?? alignByTags ?? disableAlign) !== undefined;
+  return selectsPoints(select) && hasOnlyMeasurements && !hasOtherClauses ? { ...select, alignByDevice: true } : select;
 }
 
 /** One plain SELECT suits all kinds of panel: a value shows its last points, and a table its newest rows. */

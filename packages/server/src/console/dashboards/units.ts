@@ -17,12 +17,13 @@ const MAX_NAMES = 200;
 export async function readUnits(
   select: SelectStatement,
   read: (query: Statement) => Promise<Table["rows"]>,
+  limit = MAX_ROWS,
 ): Promise<ReadonlyMap<string, string | null>> {
   const listed: Table["rows"][number][] = [];
   const paths = select.subquery === undefined ? readPaths(lastOf(select)) : [];
   for (const text of paths.slice(0, MAX_PATHS)) {
     const path = { text, place: { offset: 0, length: 0 } };
-    listed.push(...(await read({ kind: "showTimeseries", path, limit: MAX_ROWS, offset: 0 })));
+    listed.push(...(await read({ kind: "showTimeseries", path, limit, offset: 0 })));
   }
   return unitsIn(listed);
 }
