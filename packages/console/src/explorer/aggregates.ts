@@ -1,12 +1,14 @@
 /* Aggregates a series by windows of the user's clock and calendar. The explorer reads only whole windows. */
 
 import type { ResultWindows } from "@ringtide/proto";
-import type { SqlResult } from "../api/sql.ts";
+import type { Row, SqlResult } from "../api/sql.ts";
 import { type CalendarUnit, calendarWindow, clockWindow } from "../plot/calendar.ts";
 import type { Style } from "../plot/curve.ts";
 import { completed, type ResultCurves, resultCurves } from "../plot/result-curves.ts";
 import { type Clock, hasDate, LAST_TIME, msOf, parseTime, type Range, ticksOf } from "../plot/time.ts";
-import { DETECTION_POINTS, earlierSql, selectionSql } from "./statements.ts";
+import { ESTIMATED, partialReasonOf, withPartialWindows } from "../plot/windows.ts";
+import { estimatedWindows, withoutSilence } from "./meters.ts";
+import { coverageSql, DETECTION_POINTS, earlierSql, selectionSql } from "./statements.ts";
 
 /** By the name of the function in SQL. */
 export const AGGREGATES = {
@@ -91,7 +93,10 @@ export interface AggregateSource {
   readonly query: (sql: string) => Promise<SqlResult>;
 }
 
-/** With a `known` result of the same interval, it reads only the windows that new points are likely to change. */
+/**
+ * With a `known` result of the same interval, it reads only the windows that new points are likely to change. The rows
+ * of a meter continue with the cells of `coverageSql`.
+ */
 export async function readAggregate(source: AggregateSource, known: SqlResult | undefined): Promise<SqlResult> {
   const { path, aggregation, clock, query } = source;
   const { range } = aggregation;
@@ -102,16 +107,31 @@ export async function readAggregate(source: AggregateSource, known: SqlResult | 
   const last = timed.findLastIndex(({ row: [, value] }) => value !== null && Number(value) !== 0);
   const kept = timed.slice(0, Math.max(0, last - 1));
   const from = kept.length === 0 ? range.from : (timed[kept.length]?.time ?? range.from);
-  const result = await query(selectionSql([path], aggregation, { range: { from, to: range.to }, clock }));
-  return { ...result, rows: [...kept.map(({ row }) => row), ...result.rows] };
+  const bounds = { range: { from, to: range.to }, clock };
+  const result = await query(selectionSql([path], aggregation, bounds));
+  const isMeter = aggregation.name === "consumption";
+  const coverage = isMeter ? (await query(coverageSql(path, aggregation.interval, bounds))).rows : [];
+  const cellsAt = new Map(coverage.map(([time, ...cells]) => [time, cells]));
+  const rows = result.rows.map((row): Row => [...row, ...(cellsAt.get(row[0]) ?? [])]);
+  return { ...result, rows: [...kept.map(({ row }) => row), ...rows] };
+}
+
+/** The times of a series' first point, and of its last points in descending order. */
+export interface Ends {
+  readonly first: bigint | undefined;
+  readonly times: readonly bigint[];
+}
+
+export async function readEnds({ path, clock, query }: AggregateSource, first: bigint | undefined): Promise<Ends> {
+  const { rows } = await query(earlierSql(path, { from: LAST_TIME }, clock, DETECTION_POINTS));
+  return { first, times: rows.map(([time]) => parseTime(String(time), clock) ?? 0n) };
 }
 
 /** A series covers the time up to this many of its intervals beyond its first and last point. */
 const COVERED_INTERVALS = 1.5;
 
 /** Describes the windows. Those in which the series begins or ends are partial, such as the first day of a file. */
-export async function describeWindows(source: AggregateSource, first: bigint | undefined): Promise<ResultWindows> {
-  const { path, aggregation, now, clock, query } = source;
+function describeWindows({ aggregation, now, clock }: AggregateSource, { first, times }: Ends): ResultWindows {
   const { name, interval, range } = aggregation;
   const running = windowAt(now - 1n, interval, clock).from;
   const windows = {
@@ -119,8 +139,6 @@ export async function describeWindows(source: AggregateSource, first: bigint | u
     isLabeledByEnd: false,
     partialEnd: { rowsFrom: String(running) },
   };
-  const { rows } = await query(earlierSql(path, { from: LAST_TIME }, clock, DETECTION_POINTS));
-  const times = rows.map(([time]) => parseTime(String(time), clock) ?? 0n);
   const [last, previous] = times;
   if (first === undefined || last === undefined || previous === undefined) return windows;
   const longest = Math.max(...times.slice(1).map((time, at) => Number((times[at] ?? time) - time)));
@@ -143,13 +161,28 @@ export async function describeWindows(source: AggregateSource, first: bigint | u
   };
 }
 
-/** Has one curve, or none if no window has a value. */
+/** Has one curve, or none if no window has a value. `isSilent` says that a meter has windows after its last reading. */
 export function aggregateCurves(
   source: AggregateSource,
   { columns, rows }: SqlResult,
-  windows: ResultWindows,
-): ResultCurves {
+  ends: Ends,
+): ResultCurves & { readonly isSilent?: boolean } {
   const { aggregation, now, clock } = source;
-  const style = aggregateStyle(aggregation.name, source.style);
-  return completed(resultCurves(columns, rows, clock, { range: aggregation.range, now, windows, style }));
+  const { name, range } = aggregation;
+  const windows = describeWindows(source, ends);
+  const options = { range, now, windows, style: aggregateStyle(name, source.style) };
+  const {
+    first,
+    times: [last],
+  } = ends;
+  if (name !== "consumption" || first === undefined || last === undefined)
+    return completed(resultCurves(columns, rows, clock, options));
+  const measured = withoutSilence(rows, last, clock);
+  const estimated = estimatedWindows(rows, { from: first, to: last }, range.to, clock);
+  const partialAt = partialReasonOf(windows, clock);
+  const reasonAt = (time: bigint): string | undefined =>
+    partialAt(time) ?? (estimated.has(time) ? ESTIMATED : undefined);
+  const result = completed(resultCurves(columns, measured, clock, options));
+  const curves = result.curves.map((curve) => withPartialWindows(curve, reasonAt));
+  return { ...result, curves, isSilent: rows.slice(measured.length).some(([, value]) => value !== null) };
 }

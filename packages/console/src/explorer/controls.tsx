@@ -3,12 +3,14 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { CALENDAR_RANGES, CALENDAR_TITLES } from "../plot/calendar.ts";
-import { parseTime, type Range, ticksOf, timeText, validRange } from "../plot/time.ts";
+import { parseTypedTime, type Range, ticksOf, timeText, validRange } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
+import { CopyButton } from "../ui/copy.tsx";
 import { Icon, type IconName } from "../ui/icon.tsx";
 import { Choice, Select } from "../ui/parts.tsx";
+import { href } from "../ui/route.ts";
 import { AGGREGATES, INTERVALS } from "./aggregates.ts";
-import { type Period, RECENT, type View } from "./view.ts";
+import { type Period, queryOf, RECENT, type View } from "./view.ts";
 
 interface ControlsProps {
   readonly view: View;
@@ -35,7 +37,7 @@ function RangeFields({ range, onChange }: Pick<ControlsProps, "range" | "onChang
   const texts = { from: timeText(range.from, clock), to: timeText(range.to, clock), ...typed };
   const apply = (event: Event): void => {
     event.preventDefault();
-    const [from, to] = [texts.from, texts.to].map((text) => parseTime(text.trim(), clock));
+    const [from, to] = [texts.from, texts.to].map((text) => parseTypedTime(text, clock));
     if (from === undefined || to === undefined)
       setProblem(`${from === undefined ? "From" : "To"} is not a time. Write it as 2026-01-31 or 2026-01-31 14:30:00.`);
     else if (from >= to) setProblem("From must be earlier than To.");
@@ -100,6 +102,8 @@ export function Controls({ view, period, range, onChange }: ControlsProps): JSX.
   const recent = RECENT.find(({ ms }) => ticksOf(ms, clock) >= to - from)?.name ?? "all";
   const named = typeof period === "string" ? period : undefined;
   const toggleLive = (): void => onChange({ isLive: !isLive, period: typeof period === "object" ? recent : period });
+  // A range such as "24 hours" would have moved on when the link is opened.
+  const fixed = queryOf({ ...view, zone: clock.zone, period: isLive ? period : { from, to } });
   return (
     <div class="row controls">
       <Choice label="Time range" options={PERIODS} value={named} onChange={(name) => onChange({ period: name })} />
@@ -114,6 +118,7 @@ export function Controls({ view, period, range, onChange }: ControlsProps): JSX.
         range={{ from, to }}
         onChange={onChange}
       />
+      <CopyButton label="Copy link" text={() => new URL(href("explorer", fixed), location.href).href} />
       <div class="row moves">
         {moves.map(([label, icon, target]) => (
           <button

@@ -31,6 +31,7 @@ function remarkOf(trace: Trace, { period, range, aggregation, xy }: Drawing, clo
   if (xy !== undefined) return xy.paths[0] === trace.path ? "is the x-axis" : "";
   if (aggregated !== undefined) {
     if (aggregated.curve === undefined) return `${extentText(trace, clock)}, and none in this range`;
+    if (aggregated.silentSince !== undefined) return `has no data after ${timeText(aggregated.silentSince, clock)}`;
     return aggregated.skipped > 0 ? `has ${counted(aggregated.skipped, "NaN or infinite result")}, not drawn` : "";
   }
   if (aggregation !== undefined) return `is ${type}: not aggregated, and left out of downloads and new panels`;

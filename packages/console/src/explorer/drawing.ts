@@ -9,7 +9,7 @@ import { type Curve, isNumeric, kindOf, type Style } from "../plot/curve.ts";
 import { type Clock, type Range, roundSteps, ticksOf, validRange } from "../plot/time.ts";
 import { readUnits } from "../plot/units.ts";
 import { useConsole } from "../ui/context.ts";
-import { type Aggregation, aggregateCurves, describeWindows, planAggregation, readAggregate } from "./aggregates.ts";
+import { type Aggregation, aggregateCurves, planAggregation, readAggregate, readEnds } from "./aggregates.ts";
 import { curveOf, readSamples, type Samples, sqlOf } from "./samples.ts";
 import { extentSql, selectionSql } from "./statements.ts";
 import { type Period, queryOf, RECENT, type View } from "./view.ts";
@@ -30,6 +30,8 @@ export interface Trace {
     readonly curve: Curve | undefined;
     /** The number of NaN and infinite results. */
     readonly skipped: number;
+    /** The last reading of a meter, if there are windows after it. */
+    readonly silentSince: bigint | undefined;
     readonly sql: string;
   };
   readonly notes: Set<string>;
@@ -162,9 +164,11 @@ async function draw(
       query: (sql: string) => ask(trace, sql, request, clock.zone),
     };
     const result = await readAggregate(source, old?.aggregated?.result);
-    const { curves, skipped } = aggregateCurves(source, result, await describeWindows(source, trace.extent?.first));
+    const ends = await readEnds(source, trace.extent?.first);
+    const { curves, skipped, isSilent } = aggregateCurves(source, result, ends);
     const curve = curves[0] && { ...curves[0], unit: aggregation.name === "count" ? undefined : trace.unit };
-    trace.aggregated = { result, curve, skipped, sql: selectionSql([path], aggregation, { range, clock }) };
+    const sql = selectionSql([path], aggregation, { range, clock });
+    trace.aggregated = { result, curve, skipped, silentSince: isSilent ? ends.times[0] : undefined, sql };
     return;
   }
   const hasEarlierPoints = trace.extent !== undefined && trace.extent.first < range.from;
@@ -200,23 +204,34 @@ async function load(request: Request): Promise<Drawing> {
   return { ...drawing, xy: await readXy(paths, selectionSql(paths, aggregation, { range, clock }), clock, signal) };
 }
 
+interface LastDrawing {
+  readonly drawing?: Drawing;
+  readonly atMs?: number;
+  reusableFor?: string | undefined;
+  /** The period that the first series chose. */
+  readonly chosenPeriod?: Period | undefined;
+}
+
 /** A change of the view cancels the running queries. The last drawing stays until the next one is complete. */
 export function useDrawing(view: View, pixels: () => number): Polled<Drawing> & { readonly isLoading: boolean } {
   const clock = useConsole();
-  const last = useRef<{ drawing?: Drawing; atMs?: number; reusableFor?: string | undefined }>({});
-  // Days and months depend on the time zone.
-  const periodKey = `${clock.zone} ${queryOf({ ...view, paths: [], isLive: false })}`;
+  const last = useRef<LastDrawing>({});
+  // Days and months depend on the time zone. The scales, and writing the chosen period into the URL, change no query.
+  const period = view.period === last.current.chosenPeriod ? undefined : view.period;
+  const read: View = { ...view, period, zone: clock.zone, isSeparate: undefined };
+  const periodKey = queryOf({ ...read, paths: [], isLive: false });
   const { data, error, refresh } = usePoll(
     async (signal) => {
       const { drawing, reusableFor } = last.current;
       const isReusable = reusableFor === periodKey && Date.now() - (drawing?.completeMs ?? 0) < REUSE_MS;
       const next = await load({ view, clock, pixels: pixels(), signal, known: isReusable ? drawing : undefined });
-      if (!signal.aborted)
-        last.current = next.traces.length === 0 ? {} : { drawing: next, atMs: Date.now(), reusableFor: periodKey };
+      const chosenPeriod = period === undefined ? next.period : undefined;
+      const loaded = { drawing: next, atMs: Date.now(), reusableFor: periodKey, chosenPeriod };
+      if (!signal.aborted) last.current = next.traces.length === 0 ? {} : loaded;
       return next;
     },
     view.isLive ? Math.max(LIVE_MS, LIVE_MS_PER_SERIES * view.paths.length) : NEVER_MS,
-    `${clock.zone} ${queryOf(view)}`,
+    queryOf(read),
   );
   useEffect(() => {
     const timer = error === undefined || view.isLive ? undefined : setTimeout(refresh, LIVE_MS);

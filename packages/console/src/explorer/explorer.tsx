@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { MAX_CURVES, seriesColor } from "../plot/curve.ts";
+import { Context, useConsole } from "../ui/context.ts";
 import { countText } from "../ui/format.ts";
 import { Empty, Loaded, Notice } from "../ui/parts.tsx";
 import { Controls } from "./controls.tsx";
@@ -8,7 +9,7 @@ import { SeriesList, SqlDetails } from "./details.tsx";
 import { useDrawing } from "./drawing.ts";
 import { Picture } from "./picture.tsx";
 import { SeriesTree } from "./tree/tree.tsx";
-import { queryOf, useView, type View } from "./view.ts";
+import { queryOf, useCompleteUrl, useView, type View } from "./view.ts";
 
 /** Matches the style sheet, which then puts the plot below the tree. */
 const NARROW = "(width < 1000px)";
@@ -24,8 +25,44 @@ function useColors(paths: readonly string[]): ReadonlyMap<string, string> {
   }, [JSON.stringify(paths)]);
 }
 
+interface ViewProps {
+  readonly linked: View;
+  readonly update: (change: Partial<View>) => void;
+  /** The one that the user has chosen for all pages. */
+  readonly ownZone: string;
+}
+
+function ZoneNotice({ linked: { zone }, update, ownZone }: ViewProps): JSX.Element | null {
+  if (zone === undefined || zone === ownZone) return null;
+  return (
+    <Notice tone="info">
+      Times and days are those of {zone}, as in the link.{" "}
+      <button type="button" class="button" onClick={() => update({ zone: ownZone })}>
+        Use {ownZone}
+      </button>
+    </Notice>
+  );
+}
+
+/** The zone of a link applies until the user chooses one. */
 export function Explorer(): JSX.Element {
+  const own = useConsole();
   const [linked, update] = useView();
+  const previousZone = useRef(own.zone);
+  useEffect(() => {
+    if (own.zone !== previousZone.current && linked.zone !== undefined) update({ zone: own.zone });
+    previousZone.current = own.zone;
+  }, [own.zone]);
+  const context = useMemo(() => ({ ...own, zone: linked.zone ?? own.zone }), [own, linked.zone]);
+  return (
+    <Context.Provider value={context}>
+      <ExplorerView linked={linked} update={update} ownZone={own.zone} />
+    </Context.Provider>
+  );
+}
+
+function ExplorerView(props: ViewProps): JSX.Element {
+  const { linked, update, ownZone } = props;
   const view = { ...linked, paths: linked.paths.slice(0, MAX_CURVES) };
   const { paths, period } = view;
   const [refused, setRefused] = useState(0);
@@ -34,6 +71,8 @@ export function Explorer(): JSX.Element {
   const colors = useColors(paths);
   const loaded = useDrawing(view, () => Math.max(200, (pane.current?.clientWidth ?? 0) - 120));
   const { data } = loaded;
+  const hasChosen = !loaded.isLoading && !loaded.error && data?.traces.some(({ extent }) => extent !== undefined);
+  useCompleteUrl(linked, ownZone, hasChosen ? data?.period : undefined);
   const onToggle = (toggled: readonly string[], isChosen: boolean, matches = toggled.length): void => {
     const next = isChosen ? [...new Set([...paths, ...toggled])] : paths.filter((path) => !toggled.includes(path));
     setRefused(isChosen ? Math.max(0, next.length - MAX_CURVES) + matches - toggled.length : 0);
@@ -60,6 +99,7 @@ export function Explorer(): JSX.Element {
         ) : (
           <>
             {data && <Controls view={view} period={period ?? data.period} range={data.asked} onChange={onChange} />}
+            <ZoneNotice {...props} />
             {others > 0 && (
               <Notice tone="info">
                 A plot has at most {MAX_CURVES} series. The first {paths.length} are drawn, and {countText(others)} more{" "}

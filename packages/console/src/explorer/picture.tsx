@@ -2,7 +2,7 @@
 
 import type { Panel } from "@ringtide/proto";
 import type { JSX } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { AddToDashboard, panelStyle } from "../dashboards/add-button.tsx";
 import { isCalendarRange } from "../plot/calendar.ts";
 import type { Curve, Style } from "../plot/curve.ts";
@@ -21,8 +21,6 @@ import { captionOf, extentText, hasReducedLines } from "./details.tsx";
 import type { Drawing } from "./drawing.ts";
 import { selectionSql } from "./statements.ts";
 import type { View } from "./view.ts";
-
-const MAX_NOTES = 3;
 
 interface PictureProps {
   readonly view: View;
@@ -112,12 +110,11 @@ function Actions({ view, drawing, colors, onChange }: PictureProps): JSX.Element
 export function Picture(props: PictureProps): JSX.Element {
   const { view, drawing, colors, isLoading, onChange } = props;
   const clock = useConsole();
-  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
+  const { isSeparate } = view;
   const { traces, xy } = drawing;
   const curves = useMemo(() => curvesOf(drawing, colors), [drawing, colors]);
   const caption = useMemo(() => captionOf(drawing, clock), [drawing]);
   const notes = [...new Set([...(xy?.notes ?? []), ...traces.flatMap((trace) => [...trace.notes])])];
-  const more = notes.length > MAX_NOTES ? [`${notes.length - MAX_NOTES} more notes are not shown`] : [];
   // There is no room for a bar for each of thousands of points.
   const onStyle = (style: Style): void =>
     onChange(style === "bars" && hasReducedLines(drawing) ? { style, aggregate: "avg" } : { style });
@@ -151,7 +148,7 @@ export function Picture(props: PictureProps): JSX.Element {
           style={view.style}
           onStyle={onStyle}
           isSeparate={isSeparate}
-          onSeparate={onSeparate}
+          onSeparate={(chosen) => onChange({ isSeparate: chosen })}
         />
         {yPath !== undefined && (
           <button type="button" class="button" onClick={() => onChange({ paths: swapped })}>
@@ -160,7 +157,7 @@ export function Picture(props: PictureProps): JSX.Element {
         )}
       </div>
       <Actions {...props} />
-      <Notes notes={[...notes.slice(0, MAX_NOTES), ...more]} />
+      <Notes notes={notes} />
     </>
   );
 }

@@ -89,6 +89,20 @@ export function selectionSql(
   return lines.join("\n");
 }
 
+/** Selects the count, first time and last time of the points in each window of an aggregate. */
+export function coverageSql(
+  path: string,
+  interval: { readonly name: string },
+  { range, clock }: Pick<Windows, "range" | "clock">,
+): string {
+  const { device, name } = partsOf(path);
+  return [
+    `SELECT count(${name}), min_time(${name}), max_time(${name}) FROM ${device}`,
+    `WHERE ${during(range, clock)}`,
+    `GROUP BY time(${interval.name})`,
+  ].join("\n");
+}
+
 export interface Windows {
   readonly range: Range;
   readonly step: bigint;

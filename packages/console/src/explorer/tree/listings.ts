@@ -1,11 +1,14 @@
 /* The statements behind the tree and its search. Paths are spelled as results show them, until `sqlPath`. */
 
 import { querySql, type Row, sqlText, streamSql } from "../../api/sql.ts";
+import { compareNames } from "../../ui/format.ts";
 
 /** A level first shows this many children. A subtree with at most this many series is read at once, and opens whole. */
 export const PAGE = 100;
 const MAX_RESULTS = 200;
 export const MAX_TAGS = 1000;
+/** The node lists `d10` before `d2`, so a level reads this many children to find those that come first. */
+const MAX_SORTED = 10_000;
 
 /** Without a majority, the tree still lists what the remaining replicas have. */
 const parameters = { consistency: "mid" };
@@ -66,15 +69,11 @@ export async function count(what: string, signal: AbortSignal): Promise<number> 
 
 export async function names(what: string, signal: AbortSignal, limit = MAX_TAGS): Promise<Listing<string>> {
   const listed = await list(`SHOW ${what}`, limit, signal);
-  return { ...listed, items: listed.items.map(([name]) => String(name)) };
+  return { ...listed, items: listed.items.map(([name]) => String(name)).sort(compareNames) };
 }
 
-const NATURAL = new Intl.Collator("en", { numeric: true });
-
-/** Puts `d2` before `d10`. A partial list keeps the node's order, so that more items are added at its end. */
 function inOrder<Item extends { readonly path: string }>(listing: Listing<Item>): Listing<Item> {
-  if (listing.hasMore) return listing;
-  return { ...listing, items: listing.items.toSorted((a, b) => NATURAL.compare(a.path, b.path)) };
+  return { ...listing, items: listing.items.toSorted((a, b) => compareNames(a.path, b.path)) };
 }
 
 /** Builds a level from all series below its parent. */
@@ -95,15 +94,15 @@ export async function childrenOf(parent: string, limit: number, signal: AbortSig
   const all = await list(`SHOW TIMESERIES ${spelled}`, PAGE, signal);
   if (!all.hasMore) return { ...childrenAmong(parent, all.items.map(seriesOf)), notes: all.notes ?? [] };
   const [paths, own] = await Promise.all([
-    names(`CHILD PATHS ${spelled}`, signal, limit),
-    list(`SHOW CHILD TIMESERIES ${spelled}`, limit, signal),
+    names(`CHILD PATHS ${spelled}`, signal, MAX_SORTED),
+    list(`SHOW CHILD TIMESERIES ${spelled}`, MAX_SORTED, signal),
   ]);
   const series = new Map(own.items.map(seriesOf).map((one) => [one.path, one]));
-  const parents = series.size === 0 ? undefined : await withSeveralSeries(parent, limit, signal);
-  const items = paths.items.map((path) => {
+  const parents = series.size === 0 ? undefined : await withSeveralSeries(parent, MAX_SORTED, signal);
+  const items = paths.items.slice(0, limit).map((path) => {
     return { path, series: series.get(path), isParent: !series.has(path) || parents?.has(path) === true };
   });
-  return inOrder({ ...paths, items });
+  return { ...paths, items, hasMore: paths.items.length > limit };
 }
 
 /** Returns the children of `parent` that are or contain the given series, as far as these exist. */
