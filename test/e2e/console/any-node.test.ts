@@ -1,6 +1,6 @@
 /** The console behind a load balancer without session affinity: each request may reach another node. */
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
-import type { ConsoleDownload, ConsoleSession, ImportState } from "@ringtide/proto";
+import type { ConsoleDownload, ConsoleSession, DownloadState, ImportState } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
@@ -114,6 +114,25 @@ it("a download works once, on any node", async () => {
   for (const node of NODES) expect((await send(urlAt(node, url))).status).toBe(403);
   await call(3, "console/logout", token, {});
   expect(await send(urlAt(3, ended))).toMatchObject({ status: 403, text: expect.stringContaining("has ended") });
+});
+
+it("every node knows how a download has ended", async () => {
+  const token = await logIn(1);
+  const prepare = (q: string) => json<ConsoleDownload>(2, "console/download", token, { q });
+  const stateAt = (node: number, { ticket }: ConsoleDownload) =>
+    json<DownloadState>(node, "console/download-state", token, { ticket });
+  const good = await prepare(SELECT);
+  expect((await call(2, "sql", token, "INSERT INTO root.a.texts(time, t) VALUES (1, 'a')")).status).toBe(200);
+  const bad = await prepare("SELECT avg(t) FROM root.a.texts");
+  for (const { url } of [good, bad]) await send(urlAt(3, url));
+  for (const node of NODES) {
+    await expect.poll(() => stateAt(node, good)).toEqual({ state: "done" });
+    await expect
+      .poll(() => stateAt(node, bad))
+      .toMatchObject({ state: "failed", error: { message: expect.stringContaining("TEXT") } });
+  }
+  for (const range of [{ now: 1 }, { now: "9".repeat(19) }, { now: "1", newestMs: 0.5 }])
+    expect((await call(2, "console/download", token, { q: SELECT, ...range })).status).toBe(400);
 });
 
 it("an import works if each call reaches another node", async () => {
