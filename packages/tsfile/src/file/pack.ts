@@ -51,14 +51,9 @@ export function evenStep(first: number, last: number, rows: number): number {
   return rows < 2 ? 0 : Math.floor((last - first) / (rows - 1));
 }
 
-/** The series ids of a column are `ids[member] + shift`. Columns share `ids` if series were created together. */
-interface SeriesColumn {
-  readonly ids: Uint32Array;
-  readonly shift: number;
-}
-
-/** `Pack.findColumns` does not pause, so all packs of a thread share this. */
-const memberIds = new Uint32Array(MAX_BLOCK_COLUMNS);
+/** `Pack.findColumns` does not pause, so all packs share these: a member's ids, and their columns by their low bits. */
+const MEMBER_IDS = new Uint32Array(MAX_BLOCK_COLUMNS);
+const GUESSES = new Uint16Array(1024);
 
 /** The index entry of a pack, decoded and validated. Members and columns are numbered from 0. */
 export class Pack {
@@ -86,7 +81,14 @@ export class Pack {
   readonly sizeBytes: number;
   /** The first series of each member. Undefined unless the ids of the others are equally far from it in all members. */
   readonly firstSeriesIds: Uint32Array | undefined;
-  readonly #series: readonly SeriesColumn[];
+  /**
+   * Each member has `#idsPerMember` consecutive ids. The series of a column has the one at the column's place among them,
+   * plus its shift. Columns share a place if their series were created together.
+   */
+  readonly #ids: Uint32Array;
+  readonly #idsPerMember: number;
+  readonly #places: Int32Array;
+  readonly #shifts: Int32Array;
   /** The results of `boundsAs`. */
   readonly #bounds: (ColumnStatistics | undefined)[] = [];
 
@@ -120,17 +122,21 @@ export class Pack {
     this.firstTime = this.firstTimes.reduce((least, time) => Math.min(least, time));
     this.lastTime = this.lastTimes.reduce((greatest, time) => Math.max(greatest, time));
     this.hasRegularTimes = isZero(header, 0);
-    const series: SeriesColumn[] = [];
-    for (let c = TABLE_TYPES.length; c < table.columnCount; c++) {
-      const before = series.at(-1);
-      const { min, max } = table.statistics(c);
-      const isShifted = before !== undefined && min === max;
-      series.push(isShifted ? { ids: before.ids, shift: before.shift + Number(min) } : sumOf(before, table.column(c)));
+    this.#places = new Int32Array(this.types.length);
+    this.#shifts = new Int32Array(this.types.length);
+    const differences: Column[] = [];
+    for (let column = 0; column < this.types.length; column++) {
+      const { min, max } = table.statistics(TABLE_TYPES.length + column);
+      const isShifted = column > 0 && min === max;
+      if (!isShifted) differences.push(table.column(TABLE_TYPES.length + column));
+      this.#shifts[column] = (this.#shifts[column - 1] ?? 0) + (isShifted ? Number(min) : 0);
+      this.#places[column] = differences.length - 1;
     }
-    this.#series = series;
-    const lists = new Set(series.map(({ ids }) => ids)).size;
-    this.firstSeriesIds = lists === 1 ? series[0]?.ids : undefined;
-    this.sizeBytes = PACK_BYTES + COLUMN_BYTES * series.length + headerBytes.length + this.members * (24 + 4 * lists);
+    this.#ids = sumsOf(differences, this.members);
+    this.#idsPerMember = differences.length;
+    this.firstSeriesIds = differences.length === 1 ? this.#ids : undefined;
+    this.sizeBytes =
+      PACK_BYTES + COLUMN_BYTES * this.types.length + headerBytes.length + this.members * 24 + this.#ids.byteLength;
   }
 
   /** Returns the member that a device is, or -1. `guess` is tried first. */
@@ -143,30 +149,33 @@ export class Pack {
   }
 
   seriesId(member: number, column: number): number {
-    const { ids, shift } = this.#series[column] as SeriesColumn;
-    return ((ids[member] as number) + shift) >>> 0;
+    const id = this.#ids[member * this.#idsPerMember + (this.#places[column] as number)] as number;
+    return (id + (this.#shifts[column] as number)) >>> 0;
   }
 
   seriesIdsOf(member: number): number[] {
     const ids: number[] = [];
-    for (let column = 0; column < this.#series.length; column++) ids.push(this.seriesId(member, column));
+    for (let column = 0; column < this.types.length; column++) ids.push(this.seriesId(member, column));
     return ids;
   }
 
   /** Sets the first `count` entries of `columns` to the columns in which a member has these series, or to -1. */
   findColumns(member: number, seriesIds: Uint32Array, count: number, columns: number[]): void {
-    const width = this.#series.length;
-    for (let i = 0, known = 0, next = 0; i < count; i++) {
+    const width = this.types.length;
+    const mask = GUESSES.length - 1;
+    for (let column = 0; column < width; column++) {
+      const id = this.seriesId(member, column);
+      MEMBER_IDS[column] = id;
+      GUESSES[id & mask] = column;
+      // A single series needs none of the later columns.
+      if (count === 1 && id === seriesIds[0]) break;
+    }
+    for (let i = 0; i < count; i++) {
       const id = seriesIds[i] as number;
-      // Most ids are in the order of the columns, so the search begins after the previous match.
-      let column = next;
-      for (; column < width; column++) {
-        if (column === known) memberIds[known++] = this.seriesId(member, column);
-        if (memberIds[column] === id) break;
-      }
-      if (column === width) for (column = next - 1; column >= 0 && memberIds[column] !== id; ) column--;
+      let column = GUESSES[id & mask] as number;
+      if (column >= width || MEMBER_IDS[column] !== id)
+        for (column = width - 1; column >= 0 && MEMBER_IDS[column] !== id; ) column--;
       columns[i] = column;
-      if (column >= 0) next = column + 1;
     }
   }
 
@@ -242,12 +251,17 @@ function lastTimesOf(firstTimes: Float64Array, spans: Float64Array, starts: Uint
   return spans;
 }
 
-/** The table stores each series id as the difference from the column before it, modulo 2^32. */
-function sumOf(before: SeriesColumn | undefined, differences: Column): SeriesColumn {
-  const ids = unsigned(differences);
-  if (before !== undefined)
-    for (let m = 0; m < ids.length; m++) ids[m] = (ids[m] as number) + (before.ids[m] as number) + before.shift;
-  return { ids, shift: 0 };
+/**
+ * The table stores each series id as the difference from the column before it, modulo 2^32. Returns the running sums of
+ * these columns, member after member.
+ */
+function sumsOf(differences: readonly Column[], members: number): Uint32Array {
+  const { length } = differences;
+  const sums = new Uint32Array(members * length);
+  for (const [place, { values }] of differences.entries())
+    for (let member = 0, at = place; member < members; member++, at += length)
+      sums[at] = ((values as Int32Array)[member] as number) + (place === 0 ? 0 : (sums[at - 1] as number));
+  return sums;
 }
 
 /** Up to a quarter of a pack's rows are decoded without the others, if the encoding allows it. */
