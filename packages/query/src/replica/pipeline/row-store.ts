@@ -1,11 +1,10 @@
 /* The values of buffered rows. They are stored row by row, so that taking a row in another order touches few cache lines. */
 
+import { copyRange } from "@ringtide/common";
 import {
   type Column,
-  clearBit,
   DataType,
   fullPresence,
-  hasBit,
   hasBytes,
   isBytesType,
   presenceBytes,
@@ -25,8 +24,6 @@ const SPARE_TEXTS = new SpareMemory();
 const NO_MEMORY = new ArrayBuffer(0);
 /** The columns are stored or gathered for this many rows at a time, which stay in the cache meanwhile. */
 const CACHED_ROWS = 128;
-/** A longer text is copied faster by the runtime than by a loop. */
-const SHORT_TEXT_BYTES = 64;
 
 /**
  * How the rows of one shape are stored in 32-bit words: a bit for each output that is null, and then the outputs. A text
@@ -73,7 +70,7 @@ export interface RowSource {
 export class RowStore {
   #words = new Int32Array(NO_MEMORY);
   #usedWords = 0;
-  #texts = new Uint8Array(NO_MEMORY);
+  #texts = new DataView(NO_MEMORY);
   #usedTextBytes = 0;
 
   get sizeBytes(): number {
@@ -81,7 +78,7 @@ export class RowStore {
   }
 
   get capacityBytes(): number {
-    return this.#words.byteLength + this.#texts.length;
+    return this.#words.byteLength + this.#texts.byteLength;
   }
 
   /** Copies these rows of the format's outputs, and returns the place of the first. The others follow it directly. */
@@ -147,7 +144,7 @@ export class RowStore {
     const texts = this.#texts;
     const textBytes = this.#usedTextBytes;
     // Texts are stored column by column, so they cannot move in place.
-    this.#texts = new Uint8Array(textBytes === 0 ? NO_MEMORY : SPARE_TEXTS.take(textBytes));
+    this.#texts = new DataView(textBytes === 0 ? NO_MEMORY : SPARE_TEXTS.take(textBytes));
     this.#usedTextBytes = 0;
     this.#usedWords = 0;
     for (let at = 0; at < places.length; at++) {
@@ -167,7 +164,7 @@ export class RowStore {
     SPARE_WORDS.giveBack(this.#words.buffer);
     SPARE_TEXTS.giveBack(this.#texts.buffer);
     this.#words = new Int32Array(NO_MEMORY);
-    this.#texts = new Uint8Array(NO_MEMORY);
+    this.#texts = new DataView(NO_MEMORY);
     this.#usedWords = 0;
     this.#usedTextBytes = 0;
   }
@@ -189,20 +186,21 @@ export class RowStore {
       neededBytes += (offsets[row + 1] as number) - (offsets[row] as number);
     }
     const before = this.#texts;
-    if (neededBytes > before.length) {
-      this.#texts = new Uint8Array(SPARE_TEXTS.take(neededBytes));
-      this.#texts.set(before.subarray(0, this.#usedTextBytes));
+    if (neededBytes > before.byteLength) {
+      this.#texts = new DataView(SPARE_TEXTS.take(neededBytes));
+      copyRange(before, 0, this.#usedTextBytes, this.#texts, 0);
       SPARE_TEXTS.giveBack(before.buffer);
     }
+    const source = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     for (let at = 0; at < rows.length; at++) {
       const row = rows[at] as number;
       const from = offsets[row] as number;
-      this.#addText(bytes, from, (offsets[row + 1] as number) - from, start + at * width);
+      this.#addText(source, from, (offsets[row + 1] as number) - from, start + at * width);
     }
   }
 
-  #addText(source: Uint8Array, from: number, length: number, word: number): void {
-    copyText(source, from, length, this.#texts, this.#usedTextBytes);
+  #addText(source: DataView, from: number, length: number, word: number): void {
+    copyRange(source, from, from + length, this.#texts, this.#usedTextBytes);
     this.#words[word] = this.#usedTextBytes;
     this.#words[word + 1] = length;
     this.#usedTextBytes += length;
@@ -235,28 +233,28 @@ export class RowStore {
     const maps = covered.map((count): Uint8Array | undefined =>
       count === rows ? undefined : count === 0 ? none : new Uint8Array(presenceBytes(rows)),
     );
-    for (const source of sources)
-      for (const [at, { column }] of source.format.shape.outputs.entries()) {
+    for (const source of sources) {
+      for (const { column } of source.format.shape.outputs)
         if (covered[column] !== rows) setBits(maps[column] as Uint8Array, source.targets);
-        if (source.format.hasNulls[at] === true) maps[column] = this.#withNulls(maps[column], source, at, rows);
-      }
+      this.#clearNulls(maps, source, rows);
+    }
     return maps;
   }
 
-  #withNulls(
-    given: Uint8Array | undefined,
-    { places, targets }: RowSource,
-    output: number,
-    rows: number,
-  ): Uint8Array | undefined {
+  /** The rows are scattered, so it reads each word of their null marks only once. */
+  #clearNulls(maps: (Uint8Array | undefined)[], { format, places, targets }: RowSource, rows: number): void {
     const words = this.#words;
-    let present = given;
-    for (let at = 0; at < places.length; at++) {
-      if (((words[(places[at] as number) + (output >> 5)] as number) & (1 << output)) === 0) continue;
-      present ??= fullPresence(rows);
-      clearBit(present, targets[at] as number);
+    let marks: Int32Array | undefined;
+    for (const [output, { column }] of format.shape.outputs.entries()) {
+      if (output % 32 === 0) marks = undefined;
+      if (format.hasNulls[output] !== true) continue;
+      if (marks === undefined) {
+        marks = new Int32Array(places.length);
+        for (let at = 0; at < places.length; at++) marks[at] = words[(places[at] as number) + (output >> 5)] as number;
+      }
+      const present = maps[column] ?? fullPresence(rows);
+      if (clearMarked(marks, output % 32, targets, present)) maps[column] = present;
     }
-    return present;
   }
 
   /** `ranges` has the start and the length of each text. */
@@ -265,8 +263,11 @@ export class RowStore {
     const offsets = new Uint32Array(rows + 1);
     for (let row = 0; row < rows; row++) offsets[row + 1] = (offsets[row] as number) + (ranges[2 * row + 1] as number);
     const bytes = new Uint8Array(offsets[rows] as number);
-    for (let row = 0; row < rows; row++)
-      copyText(this.#texts, ranges[2 * row] as number, ranges[2 * row + 1] as number, bytes, offsets[row] as number);
+    const target = new DataView(bytes.buffer);
+    for (let row = 0; row < rows; row++) {
+      const from = ranges[2 * row] as number;
+      copyRange(this.#texts, from, from + (ranges[2 * row + 1] as number), target, offsets[row] as number);
+    }
     return { offsets, bytes };
   }
 }
@@ -277,11 +278,6 @@ type GatheredValues = Exclude<Column["values"], TextVector>;
 function typeOfWords(type: SeriesType): DataType {
   const stored = storedType(type);
   return isBytesType(stored) ? DataType.INT64 : stored;
-}
-
-function copyText(source: Uint8Array, from: number, length: number, target: Uint8Array, start: number): void {
-  if (length > SHORT_TEXT_BYTES) target.set(source.subarray(from, from + length), start);
-  else for (let at = 0; at < length; at++) target[start + at] = source[from + at] as number;
 }
 
 function setBits(present: Uint8Array, rows: Uint32Array): void {
@@ -301,13 +297,27 @@ function markNulls(
   width: number,
   bit: number,
 ): boolean {
-  let hasNulls = false;
-  for (let at = 0; at < rows.length; at++) {
-    if (hasBit(present, rows[at] as number)) continue;
-    (words[start + at * width] as number) |= bit;
-    hasNulls = true;
+  let nulls = 0;
+  // It has no branch on the null map, which the processor could not predict.
+  for (let at = 0, word = start; at < rows.length; at++, word += width) {
+    const row = rows[at] as number;
+    const mark = ((((present[row >>> 3] as number) >>> (row & 7)) & 1) - 1) & bit;
+    (words[word] as number) |= mark;
+    nulls |= mark;
   }
-  return hasNulls;
+  return nulls !== 0;
+}
+
+/** Clears the bits of the targets that have this mark. Returns true if there is one. */
+function clearMarked(marks: Int32Array, mark: number, targets: Uint32Array, present: Uint8Array): boolean {
+  let nulls = 0;
+  for (let at = 0; at < marks.length; at++) {
+    const target = targets[at] as number;
+    const isNull = ((marks[at] as number) >>> mark) & 1;
+    (present[target >>> 3] as number) &= ~(isNull << (target & 7));
+    nulls |= isNull;
+  }
+  return nulls !== 0;
 }
 
 function storeBytes(values: Uint8Array, rows: Uint32Array, words: Int32Array, start: number, width: number): void {
