@@ -31,6 +31,21 @@ export interface BlockCounts {
   readonly files: Set<object>;
 }
 
+/** Counts `count` blocks of a file, which have `rows` rows each. */
+export function countBlocks(counts: BlockCounts, file: object, count: number, rows: number, isDecoded: boolean): void {
+  counts.inRange += count;
+  counts.rows += count * rows;
+  if (isDecoded) counts.decoded += count;
+  counts.files.add(file);
+}
+
+export function addCounts({ inRange, decoded, rows, files }: BlockCounts, to: BlockCounts): void {
+  to.inRange += inRange;
+  to.decoded += decoded;
+  to.rows += rows;
+  for (const file of files) to.files.add(file);
+}
+
 /** A replica's share of a storage group. `StorageGroupUsage` in the proto package describes the numbers. */
 export interface UsageCounts {
   devices: number;

@@ -235,6 +235,20 @@ it("tells devices apart that have different series in one column", async () => {
   await fleet.checkEverywhere();
 });
 
+it("does not take the packed rows of a dropped series for those of a new one with its name", async () => {
+  const fleet = new Fleet(await start({ cacheBytes: 16 << 20 }));
+  for (const [at, device] of DEVICES.entries()) fleet.write([1], [device], [NAMES[at % 2] as string]);
+  fleet.write([2]);
+  await fleet.host.flushMemtable();
+  // The second scan finds members that the first one has not looked up.
+  await fleet.read({ isUnordered: true, needsDevice: (at) => at > 2 });
+  await fleet.check();
+  expect(fleet.host.apply({ kind: "deleteSeries", patterns: [`${SECOND}.a`] }).ok).toBe(true);
+  fleet.forget(SECOND, "a", 2n);
+  fleet.write([3], [SECOND]);
+  await fleet.check();
+});
+
 it("returns the devices that leave out values in one batch for each source", async () => {
   const fleet = new Fleet(await start());
   const orders = [["a"], ["b", "a"], ["b"], ["a", "b"]];
@@ -255,6 +269,19 @@ it("tells rows apart when a memtable has more layouts than it keeps the names of
       fleet.write([2 * time, 2 * time + 1], [device], names[(at + time) % names.length]);
     }
   await fleet.check();
+});
+
+it("finds the series of buffered rows after a scan has forgotten their columns", async () => {
+  const fleet = await openFleet();
+  const lacking = DEVICES.slice(1);
+  for (const time of range(60, 60)) {
+    fleet.write([time], [FIRST], ["b", "a"]);
+    for (const [at, device] of lacking.entries()) fleet.write([time], [device], at % 2 === 0 ? ["a"] : ["b"]);
+  }
+  // Each row of a device that lacks a series then adds a long list of columns.
+  const wide = [...SERIES, ...range(0, 2000).map((n) => ({ measurement: `none${n}`, type: DOUBLE }))];
+  const found = await fleet.read({ isUnordered: true, seriesOf: (at) => (at === 0 ? SERIES : wide) });
+  expect(found.map((rows) => rows.map((row) => row.slice(0, 1 + NAMES.length)))).toEqual(fleet.expected());
 });
 
 it("does not take the buffered rows of a dropped series for those of a new one with its name", async () => {

@@ -6,10 +6,8 @@ import {
   copyBits,
   type FixedValues,
   fullPresence,
-  hasBit,
   presenceBytes,
   rowsOf,
-  setBit,
   sliceBits,
   widthOf,
   wordsOf,
@@ -199,10 +197,12 @@ function takeBits(present: Uint8Array | undefined, rows: Uint32Array): Uint8Arra
   if (present === undefined) return undefined;
   const out = new Uint8Array(presenceBytes(rows.length));
   let count = 0;
+  // It has no branch on the bits, which the processor could not predict.
   for (let i = 0; i < rows.length; i++) {
-    if (!hasBit(present, rows[i] as number)) continue;
-    setBit(out, i);
-    count++;
+    const row = rows[i] as number;
+    const bit = ((present[row >>> 3] as number) >>> (row & 7)) & 1;
+    (out[i >>> 3] as number) |= bit << (i & 7);
+    count += bit;
   }
   return count === rows.length ? undefined : out;
 }
@@ -229,29 +229,38 @@ function takeFixed(values: FixedValues, rows: Uint32Array, out: FixedValues): vo
 }
 
 /**
- * Joins ranges of rows that come from different columns. Range i is the rows of `sources[i]` from the end of the previous
- * range up to `ends[i]`. There must be a range, and all sources must have one type.
+ * Joins ranges of rows that come from different columns. Range i is the rows of `sources[choices[i]]` from the end of the
+ * previous range up to `ends[i]`. There must be a range, and all sources must have one type.
  */
-export function spliceColumns(sources: readonly Column[], ends: readonly number[], allocate = allocateValues): Column {
+export function spliceColumns(
+  sources: readonly Column[],
+  choices: readonly number[],
+  ends: readonly number[],
+  allocate = allocateValues,
+): Column {
   const { type } = sources[0] as Column;
   const rows = ends.at(-1) as number;
-  if (widthOf(type) !== 8 && type !== DataType.INT32 && type !== DataType.FLOAT)
-    return concatColumns(sources.map((source, i) => sliceColumn(source, ends[i - 1] ?? 0, ends[i] as number)));
+  if (widthOf(type) !== 8 && type !== DataType.INT32 && type !== DataType.FLOAT) {
+    const slices: Column[] = [];
+    for (let i = 0, from = 0; i < ends.length; i++) {
+      if (choices[i] === choices[i + 1]) continue;
+      slices.push(sliceColumn(sources[choices[i] as number] as Column, from, ends[i] as number));
+      from = ends[i] as number;
+    }
+    return concatColumns(slices);
+  }
   const { values } = allocate(type, rows);
   const out = wordsOf(values as WordValues);
   const shift = widthOf(type) >> 3;
-  const present = sources.some((source) => source.present !== undefined) ? fullPresence(rows) : undefined;
-  const views = new Map<Column, Int32Array>();
+  const views = sources.map((source) => wordsOf(source.values as WordValues));
+  const maps = sources.map((source) => source.present);
+  const present = maps.some((map) => map !== undefined) ? fullPresence(rows) : undefined;
   for (let i = 0, from = 0; i < ends.length; from = ends[i++] as number) {
-    const source = sources[i] as Column;
+    const words = views[choices[i] as number] as Int32Array;
+    const map = maps[choices[i] as number];
     const to = ends[i] as number;
-    let words = views.get(source);
-    if (words === undefined) {
-      words = wordsOf(source.values as WordValues);
-      views.set(source, words);
-    }
     for (let word = from << shift; word < to << shift; word++) out[word] = words[word] as number;
-    if (source.present !== undefined) copyNulls(source.present, from, to, present as Uint8Array);
+    if (map !== undefined) copyNulls(map, from, to, present as Uint8Array);
   }
   return { type, values, present } as Column;
 }

@@ -93,10 +93,10 @@ describe("rows of a batch", () => {
     const ranges = fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 10 })), { minLength: 1, maxLength: 4 });
     fc.assert(
       fc.property(fc.array(columnOfType(type, 40), { minLength: 3, maxLength: 3 }), ranges, (columns, picked) => {
-        const sources = picked.map(([source]) => columns[source] as Column);
+        const choices = picked.map(([source]) => source);
         const ofRows = picked.flatMap(([source, rows]) => new Array<Column>(rows).fill(columns[source] as Column));
         const ends = picked.map((_, i) => picked.slice(0, i + 1).reduce((sum, [, rows]) => sum + rows, 0));
-        const spliced = spliceColumns(sources, ends);
+        const spliced = spliceColumns(columns, choices, ends);
         expect(ofRows.map((_, row) => valueAt(spliced, row))).toEqual(ofRows.map(valueAt));
       }),
     );

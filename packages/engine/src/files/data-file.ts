@@ -23,6 +23,7 @@ import {
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
 import { ALL_TIMES } from "../reads.ts";
+import type { MemberColumns } from "../sources/column-lists.ts";
 import { bytesOfLasts, lastsIn, type PackLasts } from "../sources/pack-lasts.ts";
 import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
 import type { Source, SourcePlace, SourceRequest } from "../sources/source.ts";
@@ -92,6 +93,8 @@ export class DataFile implements SourcePlace {
   readonly #places: CachePart<readonly EntryPlace[]>;
   /** What scans have found out about devices whose rows overlap older ones. */
   readonly overlaps: CachePart<Uint32Array, string>;
+  /** Where the members of packs have the series that scans have read, if that differs between them. */
+  readonly memberColumns: CachePart<MemberColumns, string>;
   #isDamaged = false;
   /** Set when nothing of the file may be read. The error says why. */
   #refusal: RingtideError | undefined;
@@ -112,6 +115,7 @@ export class DataFile implements SourcePlace {
     this.#statistics = place.indexCache.part();
     this.#places = place.indexCache.part();
     this.overlaps = place.indexCache.part();
+    this.memberColumns = place.indexCache.columnPart();
     this.#packs = place.indexCache.part();
     this.#packRows = place.indexCache.packPart();
     this.#packLasts = place.indexCache.part();
@@ -501,6 +505,7 @@ export class DataFile implements SourcePlace {
     this.#statistics.clear();
     this.#places.clear();
     this.overlaps.clear();
+    this.memberColumns.clear();
     this.#packs.clear();
     this.#packRows.clear();
     this.#packLasts.clear();

@@ -32,7 +32,7 @@ export class IndexCache {
   }
 
   /** Like `part`, for columns. Columns never evict indexes. */
-  columnPart<T>(): CachePart<T> {
+  columnPart<T, K = number>(): CachePart<T, K> {
     return this.#part(this.#columns);
   }
 

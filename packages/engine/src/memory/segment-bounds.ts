@@ -58,8 +58,7 @@ function computeBounds(logged: LoggedRows, segment: Segment, series: ScannedSeri
     formats,
     addresses: new Float64Array(addresses),
     starts: new Int32Array(starts),
-    columns,
-    search: () => -1,
+    columns: new Int16Array(columns),
   };
   const reader = new ListReader(list, allocateValues);
   return computeStatistics(reader.read(0, storedType(series.type), allocateValues), undefined);

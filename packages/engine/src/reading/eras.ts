@@ -2,6 +2,7 @@ import { clampedOffset } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { FileBlocks } from "../files/file-blocks.ts";
+import { countBlocks } from "../reads.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
 export type IndexedFile = Pick<DataFile, "mayHaveTimes" | "blocksOf"> & Partial<Pick<DataFile, "cachedBlocksOf">>;
@@ -98,14 +99,8 @@ export function countInRange(
   range: TimeRange,
 ): void {
   if (blocks === undefined) return;
-  for (const era of erasOf(sources, wanted, range, false)) {
-    for (const { place, rows } of era.sources) {
-      if (place === undefined) continue;
-      blocks.inRange++;
-      blocks.rows += rows;
-      blocks.files.add(place);
-    }
-  }
+  for (const era of erasOf(sources, wanted, range, false))
+    for (const { place, rows } of era.sources) if (place !== undefined) countBlocks(blocks, place, 1, rows, false);
 }
 
 /** The batch sizes of a read. */

@@ -10,11 +10,11 @@ import {
   storedType,
 } from "@ringtide/tsfile";
 import type { ScannedSeries } from "../scans.ts";
-import { deletionsOver, emptyColumns } from "../sources/source.ts";
+import { deletionsOver, emptyColumns, filledRows } from "../sources/source.ts";
 import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
 import { RangeReads, type ReadBuffer } from "./range-reads.ts";
 import type { ScannedFile } from "./scanned-file.ts";
-import { filledRows, type SourcePass, type Steps } from "./source-pass.ts";
+import type { SourcePass, Steps } from "./source-pass.ts";
 
 /** The encoded blocks that are read at a time. */
 const BODY_BYTES = 1024 * 1024;
@@ -193,7 +193,7 @@ export class BlockReader {
     if (action === "statistics") this.#addStatistics(at, cursor, columns);
     if (action === "decode") {
       const batch = this.#decode(at, cursor, columns, bodyAt);
-      const filled = filledRows(rows, batch.columns);
+      const filled = pass.needsOnlyTimes ? undefined : filledRows(batch);
       pass.moveTo(cursor.base);
       pass.addRows(at, { index: this.#file.record.index, times: batch.times, filled, all: () => batch }, 0, rows);
       const { runs } = pass;

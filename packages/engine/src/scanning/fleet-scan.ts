@@ -4,7 +4,7 @@
  */
 
 import { DecodeBuffer, decodedBytesOf, MIN_TIME } from "@ringtide/tsfile";
-import type { BlockCounts } from "../reads.ts";
+import { addCounts, type BlockCounts } from "../reads.ts";
 import type { ScanBatch, ScanRequest } from "../scans.ts";
 import { MAX_DEVICE_BYTES } from "./block-reader.ts";
 import { type CapturedDevice, type ReadableReplica, requiredOf } from "./device-queue.ts";
@@ -59,21 +59,21 @@ export function* scanFleet(replica: ReadableReplica, request: ScanRequest, tools
   const { selection } = selected;
   // The log gives each row to one position.
   if (selection.nextListing !== undefined) return selection.requested;
-  const isLeft = new Uint8Array(selection.deviceIds.length);
+  const isInPlace = new Uint8Array(selection.deviceIds.length).fill(1);
   const layers: Layer[] = replica
     .files()
     .flatMap((file) => (file.mayHaveTimes(range) ? new FileLayer(file, tools) : []));
   for (const memtable of [...replica.flushing(), replica.state.memtable]) {
     const { minTime, maxTime } = memtable;
     if (minTime !== undefined && maxTime !== undefined && minTime <= range.to && maxTime >= range.from)
-      layers.push(new LogLayer(memtable, selected, endOf(layers) ?? MIN_TIME, isLeft));
+      layers.push(new LogLayer(memtable, selected, endOf(layers) ?? MIN_TIME, isInPlace));
   }
-  yield* findOverlaps(selection, request, layers, isLeft);
+  yield* findOverlaps(selection, request, layers, isInPlace);
   // A caller allocates its state for devices as they come. The order that has more runs then finds it sequentially.
   const isMemoryFirst = replica.state.memtable.buffers.rowsPerBuffer > layers.length - 1;
   const inOrder = isMemoryFirst ? [...layers.slice(-1), ...layers.slice(0, -1)] : layers;
-  yield* new SourcePass(selected, request, inverted(isLeft)).read(inOrder);
-  return positionsOf(isLeft);
+  yield* new SourcePass(selected, request, isInPlace.slice()).read(inOrder);
+  return positionsOf(isInPlace, 0);
 }
 
 /** Reads some devices that were captured together with these files. */
@@ -87,27 +87,19 @@ export function* scanSlice(
   const needed = all.filter(({ at }) => request.needsDevice?.(at) !== false);
   const { small = [], large = [] } = Object.groupBy(needed, (device) => (hasMuchInMemory(device) ? "large" : "small"));
   const selected = HiddenPoints.ofDevices(small);
-  const isMerged = new Uint8Array(small.length);
-  const layers = [...files.map((file) => new FileLayer(file, tools)), new MemoryLayer(small, isMerged)];
-  yield* findOverlaps(selected.selection, request, layers, isMerged);
-  yield* new SourcePass(selected, request, inverted(isMerged)).read(layers);
-  const unmerged = isMerged.includes(1)
-    ? yield* new Merger(selected, request, layers, memory).read(positionsOf(isMerged))
-    : [];
+  const isInPlace = new Uint8Array(small.length).fill(1);
+  const layers = [...files.map((file) => new FileLayer(file, tools)), new MemoryLayer(small, isInPlace)];
+  yield* findOverlaps(selected.selection, request, layers, isInPlace);
+  yield* new SourcePass(selected, request, isInPlace.slice()).read(layers);
+  const unmerged = yield* new Merger(selected, request, layers, memory).read(positionsOf(isInPlace, 0));
   for (const device of [...large, ...unmerged.map((at) => small[at] as CapturedDevice)])
     yield* stepsOf(tools.scanAlone(device, files, request));
 }
 
-function inverted(flags: Uint8Array): Uint8Array {
-  const others = new Uint8Array(flags.length);
-  for (let at = 0; at < flags.length; at++) others[at] = 1 - (flags[at] as number);
-  return others;
-}
-
-/** The positions whose flag is 1. */
-export function positionsOf(flags: Uint8Array): Uint32Array {
+/** The positions that have this flag. */
+export function positionsOf(flags: Uint8Array, flag: 0 | 1): Uint32Array {
   const positions: number[] = [];
-  for (let at = flags.indexOf(1); at >= 0; at = flags.indexOf(1, at + 1)) positions.push(at);
+  for (let at = flags.indexOf(flag); at >= 0; at = flags.indexOf(flag, at + 1)) positions.push(at);
   return new Uint32Array(positions);
 }
 
@@ -210,11 +202,4 @@ class Merger {
     }
     this.#memory.collector.copyPending();
   }
-}
-
-function addCounts({ inRange, decoded, rows, files }: BlockCounts, to: BlockCounts): void {
-  to.inRange += inRange;
-  to.decoded += decoded;
-  to.rows += rows;
-  for (const file of files) to.files.add(file);
 }

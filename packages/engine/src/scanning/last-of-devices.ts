@@ -219,7 +219,7 @@ function* searchEntries(
   for (const pack of packs) {
     yield;
     let lasts = file.cachedLasts(pack);
-    for (const view of views.of(pack))
+    for (const view of views.of(file, pack))
       for (let nth = 0; nth < view.members.count; nth++) {
         const search = searches[view.members.ids[nth] as number] as Search;
         if (search.givesUp() || searchMember(search, pack, lasts, view, nth, version, file)) continue;
@@ -234,7 +234,7 @@ function searchMember(
   search: Search,
   pack: Pack,
   lasts: PackLasts,
-  { members, columns }: PackView,
+  { members, lists }: PackView,
   nth: number,
   version: number,
   { record }: DataFile,
@@ -243,7 +243,7 @@ function searchMember(
   const member = members.from[nth] as number;
   const end = pack.base + BigInt(pack.lastTimes[member] as number);
   for (let i = 0; i < device.series.length; i++) {
-    const at = columns[(members.to[nth] as number) + i] as number;
+    const at = lists.columns[(members.to[nth] as number) + i] as number;
     if (at < 0 || !search.isLater(i, end, version)) continue;
     const known = lasts[at];
     if (known === undefined) return false;

@@ -9,6 +9,7 @@ import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import { inLastRows, type LastOfMembers, type PackLasts } from "../sources/pack-lasts.ts";
+import { filledRows } from "../sources/source.ts";
 import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
@@ -16,7 +17,7 @@ import { HiddenPoints, type Selected } from "./hidden-points.ts";
 import { Buffers, RowBatcher } from "./log-layer.ts";
 import { type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
-import { filledRows, SourcePass, type Steps } from "./source-pass.ts";
+import { SourcePass, type Steps } from "./source-pass.ts";
 
 const ERA_TICKS = Number(ERA_SPAN);
 const NO_VERSION = -1;
@@ -44,13 +45,13 @@ export function* readLastRows(
   const memory = memtables.map((memtable, i) => search.searchMemory(memtable, files.length + i));
   for (const [version, layer] of files) {
     if (layer.maxTime < request.range.from || !search.selectEndingBy(layer.maxTime)) break;
-    yield* layer.forEachEntry(search.pass, 0, (entries) => search.searchEntries(entries, version));
+    yield* layer.forEachEntry(search.pass, 0, (entries) => search.searchEntries(layer.file, entries, version));
   }
   const versions = search.dropHidden();
   for (const [i, buffers] of memory.entries())
     if (versions.has(files.length + i)) yield* search.readMemory(buffers, files.length + i);
   for (const [version, layer] of files) if (versions.has(version)) yield* search.readFile(layer, version);
-  return positionsOf(search.isLeft);
+  return positionsOf(search.isLeft, 1);
 }
 
 /** Returns the files with their versions, the one that ends latest first. Of those that end together, the newest is first. */
@@ -132,13 +133,13 @@ class LatestRows {
   }
 
   /** Blocks have the last point of each series in their statistics, which the search by series reads. */
-  *searchEntries({ packs, own }: LoadedEntries, version: number): Steps {
+  *searchEntries(file: DataFile, { packs, own }: LoadedEntries, version: number): Steps {
     for (const { at } of own) this.isLeft[at] = 1;
     for (const pack of packs) {
       const era = Number(pack.base / ERA_SPAN);
       // One device with a wrong clock makes its whole file seem recent.
       if (era * ERA_TICKS + pack.lastTime < this.#earliest) continue;
-      for (const { members } of this.#views.of(pack))
+      for (const { members } of this.#views.of(file, pack))
         for (let i = 0; i < members.count; i++)
           this.#offer(members.ids[i] as number, era, pack.lastTimes[members.from[i] as number] as number, version);
       yield;
@@ -210,8 +211,8 @@ class LatestRows {
 
   *#readPacks(file: DataFile, packs: readonly Pack[]): Steps {
     for (const pack of packs)
-      for (const view of this.#views.of(pack)) {
-        const columns = Array.from(new Set(view.columns)).filter((column) => column >= 0);
+      for (const view of this.#views.of(file, pack)) {
+        const columns = view.columnsOf();
         const cached = file.cachedLasts(pack);
         const isCached = columns.every((column) => cached[column] !== undefined);
         yield* this.#readView(file, pack, isCached ? cached : yield* waitFor(file.loadLasts(pack, columns)), view);
@@ -231,7 +232,8 @@ class LatestRows {
     const { read } = new ViewColumns(file, view, lasts, (nth) => nth + 1, pooledValues);
     const columns = view.shape.types.map((_, series) => read(series));
     const partial = columns.filter(({ present }) => present !== undefined);
-    const filled = filledRows(count, columns);
+    const batch = { rows: count, times: { base, offsets }, columns };
+    const filled = filledRows(batch);
     for (let i = 0; i < count; i++) {
       const at = ids[i] as number;
       const isTaken =
@@ -240,6 +242,6 @@ class LatestRows {
       if (isTaken) pass.runs.add(pass.idOf(at), i, i + 1);
       else this.isLeft[at] = 1;
     }
-    if (pass.runs.count > 0) yield scanBatch({ rows: count, times: { base, offsets }, columns }, pass.runs.finish());
+    if (pass.runs.count > 0) yield scanBatch(batch, pass.runs.finish());
   }
 }

@@ -13,7 +13,7 @@ import {
 } from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
 import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
-import { ListReader, type RowList, takeListed, UNLISTED } from "../memory/row-columns.ts";
+import { ListReader, type RowList, takeListed } from "../memory/row-columns.ts";
 import type { Segment } from "../memory/row-log.ts";
 import {
   bodyOf,
@@ -26,47 +26,39 @@ import {
   startsRun,
 } from "../memory/row-pages.ts";
 import { boundsIn } from "../memory/segment-bounds.ts";
+import { ColumnLists, NO_SERIES } from "../sources/column-lists.ts";
 import type { Selected } from "./hidden-points.ts";
-import type { Selection, Shape } from "./selection.ts";
+import type { Selection } from "./selection.ts";
 import { type Layer, LazyScanBatch, type RowBounds, type SourcePass, type Steps } from "./source-pass.ts";
 
 /** A batch ends at this many rows, values, or bytes of the pages that its texts are in. */
 const BATCH_ROWS = 4096;
 const BATCH_VALUES = 128 * 1024;
 const BATCH_PAGE_BYTES = 1024 * 1024;
+const MAX_LISTED_COLUMNS = 4 * BATCH_VALUES;
 /** Each row is a run, so all batches share these. */
 const RUN_STARTS = Uint32Array.from({ length: BATCH_ROWS + 1 }, (_, row) => row);
 const ERA_TICKS = Number(ERA_SPAN);
 
-/** The numbers that `Buffers` has for each buffer. The list is `Shape.list`, or `UNLISTED` if the device lacks a series. */
+/** The numbers that `Buffers` has for each buffer. The list is `Shape.list`, or `UNNAMED` if the device lacks a series. */
 const POSITION = 0;
 const LIST = 1;
 const FIELDS = 2;
-/** The start of the columns of a row that has none of the wanted series. */
-const NO_SERIES = -2;
+/** The names in a row's format do not say where it has its series. */
+const UNNAMED = -2;
 
 /** What a scan needs of each buffer of a memtable. Rows mostly arrive in the order of the buffers, and so is this table. */
 export class Buffers {
   readonly logged: LoggedRows;
   readonly count: number;
   readonly table: Int32Array;
-  /** See `RowList`. */
-  readonly columns: number[] = [];
-  readonly #lists: readonly Shape["series"][];
-  /** By list, the start of its columns in each layout. */
-  readonly #starts: (Map<RowLayout, number> | undefined)[];
-  /** By format: the list that was looked up last, plus 1, and the result. */
-  readonly #recent: Int32Array;
 
   /** Calls `visit` for each buffer of a selected device. The selection must be that of a whole request. */
   constructor({ buffers }: Memtable, selection: Selection, visit: (at: number, facts: BufferFacts) => void) {
     this.logged = buffers.logged();
     this.count = buffers.count;
     this.table = new Int32Array(FIELDS * buffers.count);
-    this.#lists = Array.from(selection.lists.keys());
-    this.#starts = this.#lists.map(() => undefined);
-    this.#recent = new Int32Array(2 * this.logged.formats.length);
-    const lists = selection.shapes.map(({ list, steps }) => (steps.every((step) => step >= 0) ? list : UNLISTED));
+    const lists = selection.shapes.map(({ list, steps }) => (steps.every((step) => step >= 0) ? list : UNNAMED));
     const only = lists.every((list) => list === lists[0]) ? lists[0] : undefined;
     const facts = new BufferFacts();
     for (let buffer = 0; buffer < this.count; buffer++) {
@@ -83,32 +75,85 @@ export class Buffers {
   positionOf(buffer: number): number {
     return this.table[FIELDS * buffer + POSITION] as number;
   }
+}
 
-  /**
-   * Returns where `columns` has those of a list in the rows of a format. Names are enough: dropping a series leaves a
-   * deletion, and the log is not read for a device that has one after its rows.
-   */
-  startOf(format: number, list: number): number {
-    if (list === UNLISTED) return UNLISTED;
-    const recent = this.#recent;
-    if (recent[2 * format] !== list + 1) {
-      const layout = this.logged.layouts[format];
-      recent[2 * format] = list + 1;
-      recent[2 * format + 1] = layout === undefined ? UNLISTED : this.#startIn(layout, list);
-    }
-    return recent[2 * format + 1] as number;
+/** Finds the columns in which buffered rows have the series of their devices. */
+class ColumnFinder extends ColumnLists {
+  readonly #logged: LoggedRows;
+  readonly #selection: Selection;
+  /** By list, the start of its columns in each layout. */
+  readonly #starts = new Map<number, Map<RowLayout, number>>();
+  /** By format: the list that was looked up last, plus 1, and the result. */
+  readonly #recent: Int32Array;
+  readonly #found: number[] = [];
+  /** By device: the last row whose run was searched, and the first row of that run. */
+  #searched: Float64Array | undefined;
+
+  constructor(logged: LoggedRows, selection: Selection) {
+    super();
+    this.#logged = logged;
+    this.#selection = selection;
+    this.#recent = new Int32Array(2 * logged.formats.length);
   }
 
-  #startIn(layout: RowLayout, list: number): number {
-    this.#starts[list] ??= new Map();
-    const known = this.#starts[list].get(layout);
+  /** Returns where `columns` has those of a row, which has this format and belongs to the device at `at`. */
+  startOf(at: number, list: number, format: number, address: number): number {
+    const recent = this.#recent;
+    if (recent[2 * format] !== list + 1) {
+      const layout = this.#logged.layouts[format];
+      recent[2 * format] = list + 1;
+      recent[2 * format + 1] = layout === undefined || list === UNNAMED ? UNNAMED : this.#startByNames(at, layout);
+    }
+    const start = recent[2 * format + 1] as number;
+    return start === UNNAMED ? this.#startByIds(at, address) : start;
+  }
+
+  /** Names are enough: dropping a series leaves a deletion, and the log is not read for a device that has one after its rows. */
+  #startByNames(at: number, layout: RowLayout): number {
+    const { list, series } = this.#selection.shapeAt(at);
+    const starts = this.#starts.get(list) ?? new Map<RowLayout, number>();
+    const known = starts.get(layout);
     if (known !== undefined) return known;
     const named = new Map(layout.measurements.map((name, column) => [name, column]));
-    const columns = (this.#lists[list] as Shape["series"]).map(({ measurement }) => named.get(measurement) ?? -1);
-    const start = columns.every((column) => column < 0) ? NO_SERIES : this.columns.length;
-    if (start !== NO_SERIES) for (const column of columns) this.columns.push(column);
-    this.#starts[list].set(layout, start);
+    const columns = series.map(({ measurement }) => named.get(measurement) ?? -1);
+    const start = this.add(columns, columns.length);
+    this.#starts.set(list, starts.set(layout, start));
     return start;
+  }
+
+  #startByIds(at: number, address: number): number {
+    const { pages, formats } = this.#logged;
+    const run = this.#runOf(at, address);
+    const page = pageOf(pages, run);
+    const width = formatOf(formats, page, startOf(run)).columns.length;
+    const { length } = this.#selection.shapeAt(at).series;
+    const ids = this.#selection.seriesIdsOf(at, length);
+    // Neighbors mostly have a series in the same column.
+    const found = this.#found;
+    for (let i = 0; i < length; i++) found[i] = columnInRun(page, startOf(run), width, ids[i] as number, found[i] ?? i);
+    return this.add(found, length);
+  }
+
+  /** Only the first row of a run names its series. The search ends at the device's previous row, if that was searched. */
+  #runOf(at: number, address: number): number {
+    const { pages } = this.#logged;
+    if (startsRun(pageOf(pages, address), startOf(address))) return address;
+    this.#searched ??= new Float64Array(2 * this.#selection.deviceIds.length).fill(-1);
+    const searched = this.#searched;
+    let run = address;
+    while (!startsRun(pageOf(pages, run), startOf(run)))
+      run = run === searched[2 * at] ? (searched[2 * at + 1] as number) : previousOf(pageOf(pages, run), startOf(run));
+    searched[2 * at] = address;
+    searched[2 * at + 1] = run;
+    return run;
+  }
+
+  /** Forgets all lists if they are many. */
+  limit(): void {
+    if (this.length < MAX_LISTED_COLUMNS) return;
+    this.length = 0;
+    this.#starts.clear();
+    this.#recent.fill(0);
   }
 }
 
@@ -121,15 +166,12 @@ export class RowBatcher {
   readonly #offsets: Float64Array;
   readonly #addresses: Float64Array;
   readonly #starts: Int32Array;
-  /** For each row that is `UNLISTED`, the address of the row that names its series. */
-  readonly #runs: Float64Array;
+  readonly #finder: ColumnFinder;
   readonly #hasTexts: boolean;
   #rows = 0;
   #era = 0;
   #page: DataView | undefined;
   #pageBytes = 0;
-  /** By device: the last row whose run was searched, and the first row of that run. */
-  #searched: Float64Array | undefined;
 
   constructor(pass: SourcePass, buffers: Buffers) {
     const lists = Array.from(pass.selection.lists.keys());
@@ -142,7 +184,7 @@ export class RowBatcher {
     this.#offsets = new Float64Array(maxRows);
     this.#addresses = new Float64Array(maxRows);
     this.#starts = new Int32Array(maxRows);
-    this.#runs = new Float64Array(maxRows);
+    this.#finder = new ColumnFinder(buffers.logged, pass.selection);
     this.#hasTexts = lists.some((series) => series.some(({ type }) => isBytesType(storedType(type))));
   }
 
@@ -176,12 +218,14 @@ export class RowBatcher {
       const number = formatNumberOf(page, place);
       const offset = hasOneTime ? first : offsetOf(logged.formats[number] as RowFormat, page, place);
       if (!isCovered && (offset < pass.lowOf(at) || offset > high)) continue;
-      const start = needsOnlyTimes ? 0 : this.#buffers.startOf(number, table[fields + LIST] as number);
+      const start = needsOnlyTimes
+        ? 0
+        : this.#finder.startOf(at, table[fields + LIST] as number, number, address + place);
+      if (start === NO_SERIES) continue;
       ids[count] = at;
       offsets[count] = offset;
       addresses[count] = address + place;
-      starts[count] = start;
-      if (start >= 0 || this.#hasSeries(count, false)) count++;
+      starts[count++] = start;
     }
     if (count > this.#rows) this.#notePage(page);
     this.#rows = count;
@@ -191,19 +235,17 @@ export class RowBatcher {
   /** Adds a row of a buffer, unless it has none of the device's series, or not all with `needsAll`. */
   add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
     const { table, logged } = this.#buffers;
-    const row = this.#rows;
+    const at = table[FIELDS * buffer + POSITION] as number;
     const page = pageOf(logged.pages, address);
-    const start = this.#buffers.startOf(
-      formatNumberOf(page, startOf(address)),
-      table[FIELDS * buffer + LIST] as number,
-    );
-    this.#ids[row] = table[FIELDS * buffer + POSITION] as number;
+    const format = formatNumberOf(page, startOf(address));
+    const start = this.#finder.startOf(at, table[FIELDS * buffer + LIST] as number, format, address);
+    if (start === NO_SERIES || (needsAll && !this.#hasAllSeries(at, start))) return false;
+    const row = this.#rows++;
+    this.#ids[row] = at;
     this.#offsets[row] = offset;
     this.#addresses[row] = address;
     this.#starts[row] = start;
-    if ((start < 0 || needsAll) && !this.#hasSeries(row, needsAll)) return false;
     this.#notePage(page);
-    this.#rows++;
     return true;
   }
 
@@ -212,45 +254,15 @@ export class RowBatcher {
     this.#page = page;
   }
 
-  /** Whether a row has one of its device's series, or all. It prepares the row for `#search`. */
-  #hasSeries(row: number, needsAll: boolean): boolean {
-    const at = this.#ids[row] as number;
-    const start = this.#starts[row] as number;
-    if (start === NO_SERIES) return false;
-    if (start === UNLISTED) this.#runs[row] = this.#runOf(at, this.#addresses[row] as number);
+  #hasAllSeries(at: number, start: number): boolean {
     const { length } = this.#pass.selection.shapeAt(at).series;
-    for (let series = 0; series < length; series++) {
-      const column = start === UNLISTED ? this.#search(row, series, series) : this.#buffers.columns[start + series];
-      if ((column === -1) === needsAll) return !needsAll;
-    }
-    return needsAll && length > 0;
-  }
-
-  readonly #search: RowList["search"] = (row, series, guess) => {
-    const { pages, formats } = this.#buffers.logged;
-    const run = this.#runs[row] as number;
-    const page = pageOf(pages, run);
-    const id = this.#pass.selection.seriesId(this.#ids[row] as number, series);
-    return columnInRun(page, startOf(run), formatOf(formats, page, startOf(run)).columns.length, id, guess);
-  };
-
-  /** Only the first row of a run names its series. The search ends at the device's previous row, if that was searched. */
-  #runOf(at: number, address: number): number {
-    const { pages } = this.#buffers.logged;
-    if (startsRun(pageOf(pages, address), startOf(address))) return address;
-    this.#searched ??= new Float64Array(2 * this.#pass.isRead.length).fill(-1);
-    const searched = this.#searched;
-    let run = address;
-    while (!startsRun(pageOf(pages, run), startOf(run)))
-      run = run === searched[2 * at] ? (searched[2 * at + 1] as number) : previousOf(pageOf(pages, run), startOf(run));
-    searched[2 * at] = address;
-    searched[2 * at + 1] = run;
-    return run;
+    for (let series = 0; series < length; series++) if (this.#finder.columns[start + series] === -1) return false;
+    return true;
   }
 
   *take(): Steps {
     const { selection, needsOnlyTimes } = this.#pass;
-    const { logged, columns } = this.#buffers;
+    const { logged } = this.#buffers;
     const count = this.#rows;
     if (count === 0) return;
     const ids = this.#ids.subarray(0, count);
@@ -260,8 +272,7 @@ export class RowBatcher {
       formats: logged.formats,
       addresses: this.#addresses.subarray(0, count),
       starts: this.#starts.subarray(0, count),
-      columns,
-      search: this.#search,
+      columns: this.#finder.columns,
     };
     if (needsOnlyTimes || selection.lists.size === 1) yield this.#batchOf(list, ids, offsets, this.#pass.beginSource());
     else
@@ -279,6 +290,7 @@ export class RowBatcher {
     this.#rows = 0;
     this.#page = undefined;
     this.#pageBytes = 0;
+    this.#finder.limit();
   }
 
   #batchOf(list: RowList, ids: Uint32Array, offsets: Float64Array, allocate: typeof allocateValues): LazyScanBatch {
@@ -336,11 +348,11 @@ export class LogLayer implements Layer {
   readonly #stamps: Uint32Array;
 
   /**
-   * The memtable must have rows, and older layers must end by `olderEnd`. Sets `isLeft` to 1 for the devices that the log
+   * The memtable must have rows, and older layers must end by `olderEnd`. Clears `isInPlace` for the devices that the log
    * cannot serve: those with blocks, with a repeated time, or with a deletion that came after their rows.
    */
-  constructor(memtable: Memtable, { selection, hidden }: Selected, olderEnd: bigint, isLeft: Uint8Array) {
-    const stamps = new Uint32Array(isLeft.length);
+  constructor(memtable: Memtable, { selection, hidden }: Selected, olderEnd: bigint, isInPlace: Uint8Array) {
+    const stamps = new Uint32Array(isInPlace.length);
     // Rounding times to doubles keeps their order, so a row that is not after the end never seems to be.
     const end = Number(olderEnd);
     this.name = `m${memtable.serial}`;
@@ -349,7 +361,7 @@ export class LogLayer implements Layer {
     this.#stamps = stamps;
     this.#buffers = new Buffers(memtable, selection, (at, facts) => {
       const isDeletedFrom = hidden.hasDeletions && (hidden.deletionsOf(at).at(-1)?.index ?? 0) > facts.index;
-      if (facts.hasBlocks || facts.mayRepeatTime || isDeletedFrom) isLeft[at] = 1;
+      if (facts.hasBlocks || facts.mayRepeatTime || isDeletedFrom) isInPlace[at] = 0;
       const base = facts.era * ERA_TICKS;
       // Once a buffer has a row after the older layers, only a late row can overlap them.
       if (base + facts.first <= end)

@@ -1,8 +1,8 @@
 import { type BatchRows, MAX_TIME, MIN_TIME, type TimeVector } from "@ringtide/tsfile";
-import type { Source } from "../sources/source.ts";
+import { filledRows, type Source } from "../sources/source.ts";
 import type { CapturedDevice } from "./device-queue.ts";
 import { MemoryRows } from "./memory-rows.ts";
-import { filledRows, type Layer, type SourcePass, type Steps } from "./source-pass.ts";
+import type { Layer, SourcePass, Steps } from "./source-pass.ts";
 
 /** Stamps are stored in 31 bits. */
 const MAX_STAMP = 2 ** 30;
@@ -15,15 +15,15 @@ export class MemoryLayer implements Layer {
   /** In the order of the selection. */
   readonly #devices: readonly CapturedDevice[];
 
-  /** Sets `isMerged` to 1 for the devices whose sources do not follow each other in time. */
-  constructor(devices: readonly CapturedDevice[], isMerged: Uint8Array) {
+  /** Clears `isInPlace` for the devices whose sources do not follow each other in time. */
+  constructor(devices: readonly CapturedDevice[], isInPlace: Uint8Array) {
     let earliest: Source | undefined;
     let latest: Source | undefined;
     for (const [at, { inMemory }] of devices.entries())
       for (const [i, source] of inMemory.entries()) {
         const { base, first, last } = source;
         const before = inMemory[i - 1];
-        if (before !== undefined && !isBefore(before.base, before.last, base, first)) isMerged[at] = 1;
+        if (before !== undefined && !isBefore(before.base, before.last, base, first)) isInPlace[at] = 0;
         if (earliest === undefined || isBefore(base, first, earliest.base, earliest.first)) earliest = source;
         if (latest === undefined || isBefore(latest.base, latest.last, base, last)) latest = source;
       }
@@ -70,8 +70,7 @@ export class MemoryLayer implements Layer {
 }
 
 function addSource(pass: SourcePass, at: number, { index, base }: Source, { batch, from, to }: BatchRows): void {
-  if (batch.columns.length === 0 && !pass.needsOnlyTimes) return;
-  const filled = filledRows(batch.rows, batch.columns);
+  const filled = pass.needsOnlyTimes ? undefined : filledRows(batch);
   pass.runs.clear();
   pass.moveTo(base);
   pass.addRows(at, { index, times: batch.times as TimeVector, filled, all: () => batch }, from, to);

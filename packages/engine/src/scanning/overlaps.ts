@@ -54,14 +54,14 @@ class KnownOverlaps {
 }
 
 /**
- * Sets `isMerged` to 1 for the devices whose layers must be merged. Each layer is probed against the older ones where their
+ * Clears `isInPlace` for the devices whose layers must be merged. Each layer is probed against the older ones where their
  * times overlap, and the result is cached: for a file as long as those exist, and for memory until a device's next late row.
  */
 export function* findOverlaps(
   selection: Selection,
   request: ScanRequest,
   layers: readonly Layer[],
-  isMerged: Uint8Array,
+  isInPlace: Uint8Array,
 ): Steps {
   const isUnordered = request.isUnordered === true;
   for (const [i, layer] of layers.entries()) {
@@ -73,7 +73,7 @@ export function* findOverlaps(
     const all = [...older, layer];
     const key = `${isUnordered ? "equal" : "late"} ${all.map(({ name }) => name).join()}`;
     const known = new KnownOverlaps(all.findLast(({ file }) => file !== undefined)?.file?.overlaps, key);
-    const isUnknown = applyKnown(selection, layer, end, known, isMerged);
+    const isUnknown = applyKnown(selection, layer, end, known, isInPlace);
     if (isUnknown === undefined) continue;
     const probe = new Probe(selection, request, layer, older);
     yield* probe.run(isUnknown.slice(), { from: layer.minTime, to: end });
@@ -81,7 +81,7 @@ export function* findOverlaps(
       if (isUnknown[at] === 0) continue;
       const found = probe.isFound[at] as number;
       known.set(selection.deviceIds[at] as number, 2 * (layer.stampOf?.(at, end) ?? 1) + found);
-      (isMerged[at] as number) |= found;
+      isInPlace[at] = 1 - found;
     }
   }
 }
@@ -100,16 +100,16 @@ function applyKnown(
   layer: Layer,
   end: bigint,
   known: KnownOverlaps,
-  isMerged: Uint8Array,
+  isInPlace: Uint8Array,
 ): Uint8Array | undefined {
   let isUnknown: Uint8Array | undefined;
-  for (let at = 0; at < isMerged.length; at++) {
+  for (let at = 0; at < isInPlace.length; at++) {
     const stamp = layer.stampOf === undefined ? 1 : layer.stampOf(at, end);
-    if (stamp === 0 || isMerged[at] === 1) continue;
+    if (stamp === 0 || isInPlace[at] === 0) continue;
     const result = known.get(deviceIds[at] as number);
-    if (result >>> 1 === stamp) isMerged[at] = result & 1;
+    if (result >>> 1 === stamp) isInPlace[at] = 1 - (result & 1);
     else {
-      isUnknown ??= new Uint8Array(isMerged.length);
+      isUnknown ??= new Uint8Array(isInPlace.length);
       isUnknown[at] = 1;
     }
   }

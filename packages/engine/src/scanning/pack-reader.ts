@@ -12,6 +12,7 @@ import {
   fullPresence,
   joinStatistics,
   LazyBatch,
+  MAX_BLOCK_COLUMNS,
   MAX_BLOCK_ROWS,
   MAX_INSERT_DECODED_BYTES,
   type Pack,
@@ -23,6 +24,7 @@ import {
   storedType,
 } from "@ringtide/tsfile";
 import type { ScannedSeries } from "../scans.ts";
+import { ColumnLists, MemberColumns, NO_SERIES, UNKNOWN_LIST } from "../sources/column-lists.ts";
 import { emptyColumns } from "../sources/source.ts";
 import { NO_ID } from "./device-queue.ts";
 import { CONCURRENT_READS } from "./range-reads.ts";
@@ -34,56 +36,63 @@ import { LazyScanBatch, type RowBounds, type SourcePass, type SourceRows, type S
 /** The bodies that are read at a time. */
 const BODY_BYTES = 1024 * 1024;
 const VALUE_BYTES = 8;
+/** Approximate memory of the objects of cached `MemberColumns`. */
+const CACHE_ENTRY_BYTES = 500;
+/** `PackView.columnsOf` marks columns in it, and clears them before it returns. */
+const IS_LISTED = new Uint8Array(MAX_BLOCK_COLUMNS);
 
 /** The members of a pack that have the same list of requested series. */
 export class PackView {
   readonly shape: Shape;
   /** The ids are positions in the selection. Each `from` is a member, and they ascend. Its list of columns is at `to`. */
   readonly members: RunList;
-  /** Lists with the column of each series, or -1. Devices that leave out values have their series in many orders. */
-  readonly columns: number[] = [];
+  /** It may also have the lists of other members. */
+  readonly lists: ColumnLists;
+  /** The same object, if it is cached. */
+  readonly cached: MemberColumns | undefined;
 
-  constructor(shape: Shape, members: RunList) {
+  constructor(shape: Shape, members: RunList, cached: MemberColumns | undefined) {
     this.shape = shape;
     this.members = members;
+    this.lists = cached ?? new ColumnLists();
+    this.cached = cached;
   }
 
   /** True if all members have their series in the same columns. */
   get isUniform(): boolean {
-    return this.columns.length <= this.shape.series.length;
+    return this.lists.length <= this.shape.series.length;
   }
 
-  /** The distinct columns in which the members have a series. */
-  columnsOf(series: number): number[] {
-    const { columns } = this;
-    const width = this.shape.series.length;
+  /** The distinct columns in which the members have a series, or any of them. */
+  columnsOf(series?: number): number[] {
+    const { columns, length } = this.lists;
+    const step = series === undefined ? 1 : this.shape.series.length;
     const distinct: number[] = [];
-    for (let at = series; at < columns.length; at += width)
-      if (!distinct.includes(columns[at] as number)) distinct.push(columns[at] as number);
+    for (let at = series ?? 0; at < length; at += step) {
+      const column = columns[at] as number;
+      if (column < 0 || IS_LISTED[column] === 1) continue;
+      IS_LISTED[column] = 1;
+      distinct.push(column);
+    }
+    for (const column of distinct) IS_LISTED[column] = 0;
     return distinct;
   }
 
   /** The columns in which the nth member has a series. */
   foundColumns(nth: number): number[] {
     const start = this.members.to[nth] as number;
-    return this.columns.slice(start, start + this.shape.series.length).filter((column) => column >= 0);
+    const list = this.lists.columns.subarray(start, start + this.shape.series.length);
+    return Array.from(list).filter((column) => column >= 0);
   }
 
-  /** Adds the list of a member unless it equals the previous one, and returns its start. It is -1 if all series are missing. */
-  addColumns(pack: Pack, member: number, selection: Selection, at: number): number {
-    const { columns } = this;
+  /** Returns the start of a member's list. Its device is at `at` in the selection. */
+  listOf(pack: Pack, member: number, selection: Selection, at: number): number {
+    const known = this.cached?.starts[member] ?? UNKNOWN_LIST;
+    if (known !== UNKNOWN_LIST) return known;
     const width = this.shape.series.length;
-    const start = columns.length;
     pack.findColumns(member, selection.seriesIdsOf(at, width), width, FOUND_COLUMNS);
-    let isSame = start > 0;
-    let isEmpty = true;
-    for (let i = 0; i < width; i++) {
-      isSame &&= FOUND_COLUMNS[i] === columns[start - width + i];
-      isEmpty &&= FOUND_COLUMNS[i] === -1;
-    }
-    if (isEmpty) return -1;
-    if (isSame) return start - width;
-    for (let i = 0; i < width; i++) columns.push(FOUND_COLUMNS[i] as number);
+    const start = this.lists.add(FOUND_COLUMNS, width);
+    if (this.cached !== undefined) this.cached.starts[member] = start;
     return start;
   }
 }
@@ -95,10 +104,11 @@ const FIRST_IDS = new Uint32Array(MAX_BLOCK_ROWS);
 const SHAPES = new Int32Array(MAX_BLOCK_ROWS);
 
 /** A pack has its devices in another order than the selection. Only in short loops do the cache misses overlap. */
-function lookUpMembers(selection: Selection, { members, deviceIds }: Pack): void {
+function lookUpMembers(selection: Selection, { members, deviceIds, firstSeriesIds }: Pack): void {
   const { firstIds, shapeOf } = selection;
   for (let member = 0; member < members; member++)
     POSITIONS[member] = selection.positionOf(deviceIds[member] as number);
+  if (firstSeriesIds === undefined) return;
   for (let member = 0; member < members; member++) {
     const at = POSITIONS[member] as number;
     if (at < 0) continue;
@@ -117,20 +127,33 @@ export class PackViews {
   }
 
   /** Leaves out members without rows in their range, or without a requested series. The next call overwrites the result. */
-  of(pack: Pack): PackView[] {
-    const views: PackView[] = [];
+  of({ memberColumns }: ScannedFile, pack: Pack): PackView[] {
+    const { selection, needsOnlyTimes } = this.#pass;
+    // Members with their series in the same columns are matched faster than their result is cached.
+    const cache = pack.firstSeriesIds === undefined && !needsOnlyTimes ? memberColumns : undefined;
+    const keyOf = ({ list }: Shape): string => `${pack.start} ${selection.listKeys[list]}`;
+    const isCached = cache !== undefined && selection.listKeys.length > 0;
     this.#pass.moveTo(pack.base);
-    this.#findMembers(pack, views);
+    const views = this.#findMembers(pack, (shape) =>
+      isCached ? (cache.get(keyOf(shape)) ?? new MemberColumns(pack.members)) : undefined,
+    );
+    for (const { shape, cached } of views) {
+      if (cached === undefined) continue;
+      const key = keyOf(shape);
+      cache?.put(key, cached, CACHE_ENTRY_BYTES + key.length + cached.starts.byteLength + cached.columns.byteLength);
+    }
     return views.filter(({ members }) => members.count > 0);
   }
 
-  #findMembers(pack: Pack, views: PackView[]): void {
+  #findMembers(pack: Pack, cachedOf: (shape: Shape) => MemberColumns | undefined): PackView[] {
+    const views: PackView[] = [];
     const pass = this.#pass;
     const { selection, isRead, needsOnlyTimes } = pass;
     const { nextListing } = selection;
     const { firstTimes, lastTimes, firstSeriesIds } = pack;
     const isCovered = pass.covers(pack.firstTime, pack.lastTime);
     const bySeries = new Map<Shape["series"], PackView>();
+    const only = selection.lists.size === 1 ? selection.shapes[0] : undefined;
     lookUpMembers(selection, pack);
     let view: PackView | undefined;
     // A member with the previous one's shape has the same columns, if its ids are shifted alike.
@@ -144,26 +167,27 @@ export class PackViews {
         const isRegular = firstSeriesIds !== undefined && FIRST_IDS[member] !== NO_ID && nextListing === undefined;
         const ownShift = isRegular ? ((FIRST_IDS[member] as number) - (firstSeriesIds[member] as number)) | 0 : 0;
         if (view === undefined || !isRegular || SHAPES[member] !== shape || ownShift !== shift) {
-          const own = selection.shapeAt(at);
+          const own = only ?? selection.shapeAt(at);
           if (view?.shape.series !== own.series) view = bySeries.get(own.series);
           // A request may list a device twice, but the runs of a batch must not overlap.
           if (view === undefined || (view.members.count > 0 && view.members.from[view.members.count - 1] === member)) {
-            view = this.#addView(views, own);
+            view = this.#addView(views, own, cachedOf(own));
             bySeries.set(own.series, view);
           }
-          start = needsOnlyTimes ? 0 : view.addColumns(pack, member, selection, at);
+          start = needsOnlyTimes ? 0 : view.listOf(pack, member, selection, at);
           shape = isRegular ? (SHAPES[member] as number) : -1;
           shift = ownShift;
         }
-        if (start >= 0) view.members.add(at, member, start);
+        if (start !== NO_SERIES) view.members.add(at, member, start);
       }
+    return views;
   }
 
-  #addView(views: PackView[], shape: Shape): PackView {
+  #addView(views: PackView[], shape: Shape, cached: MemberColumns | undefined): PackView {
     const members = this.#lists[views.length] ?? new RunList();
     this.#lists[views.length] = members;
     members.clear();
-    views.push(new PackView(shape, members));
+    views.push(new PackView(shape, members, cached));
     return views.at(-1) as PackView;
   }
 }
@@ -172,7 +196,7 @@ export class PackViews {
 export function* readPacks(pass: SourcePass, finder: PackViews, file: ScannedFile, packs: readonly Pack[]): Steps {
   const loaded = new Map<Pack, PackRows>();
   const rowsOf = (pack: Pack) => loaded.get(pack) ?? file.withCachedRows(pack, (rows) => rows);
-  const viewsOf = (pack: Pack, isAhead: boolean) => neededViews(pass, finder, pack, isAhead ? undefined : file);
+  const viewsOf = (pack: Pack, isAhead: boolean) => neededViews(pass, finder, file, pack, !isAhead);
   for (const [i, pack] of packs.entries()) {
     let views = viewsOf(pack, false);
     if (views.length > 0 && rowsOf(pack) === undefined) {
@@ -193,13 +217,19 @@ export function* readPacks(pass: SourcePass, finder: PackViews, file: ScannedFil
   }
 }
 
-/** With `file`, it counts the members as blocks of that. */
-function neededViews(pass: SourcePass, finder: PackViews, pack: Pack, file: ScannedFile | undefined): PackView[] {
+/** With `isCounted`, it counts the members as blocks of the file. */
+function neededViews(
+  pass: SourcePass,
+  finder: PackViews,
+  file: ScannedFile,
+  pack: Pack,
+  isCounted: boolean,
+): PackView[] {
   const countsBlocks = pass.request.blocks !== undefined;
   if (!countsBlocks && !pass.needsAnyRows(boundsOf(pack, ({ type }) => pack.boundsAs(type)))) return [];
-  return finder.of(pack).filter((view) => {
+  return finder.of(file, pack).filter((view) => {
     const isNeeded = pass.needsRows(view.members.ids[0] as number, boundsOfView(pack, view));
-    if (file !== undefined && countsBlocks)
+    if (isCounted && countsBlocks)
       for (const [nth, member] of view.members.finish().from.entries())
         pass.countBlock(file, view.foundColumns(nth).length, pack.rowsOf(member), isNeeded);
     return isNeeded;
@@ -215,9 +245,18 @@ function boundsOfView(pack: Pack, view: PackView): RowBounds {
   return boundsOf(pack, ({ type }, series) => {
     let bounds = EMPTY_STATISTICS;
     for (const column of view.columnsOf(series))
-      if (column >= 0) bounds = joinStatistics(bounds, statisticsAs(pack.header.statistics(column + 1), type));
+      bounds = joinStatistics(bounds, statisticsAs(pack.header.statistics(column + 1), type));
     return bounds;
   });
+}
+
+/** Some rows of a pack, in ranges whose members have one list of columns. */
+interface RowRanges {
+  readonly rows: Uint32Array | undefined;
+  readonly ends: readonly number[];
+  readonly lists: readonly number[];
+  /** The columns of the pack in these rows, by their number plus 1. */
+  readonly columns: Column[];
 }
 
 /** Reads the series of a view from some rows of its pack. */
@@ -228,8 +267,8 @@ export class ViewColumns {
   readonly #endOf: (nth: number) => number;
   readonly #allocate: typeof pooledValues;
   readonly #emptyOf: ReturnType<typeof emptyColumns>;
-  /** The columns of the pack for the rows that were asked for last, by their number plus 1. */
-  #taken: { readonly rows: Uint32Array | undefined; readonly columns: Column[] } | undefined;
+  /** The rows that were asked for last. */
+  #ranges: RowRanges | undefined;
 
   /** `decoded` has the columns of the pack. `endOf` returns the row in it after those of the view's nth member. */
   constructor(
@@ -248,33 +287,47 @@ export class ViewColumns {
   }
 
   readonly read: ColumnReader = (series, rows) => {
-    const { shape, columns, members, isUniform } = this.#view;
+    const { shape, isUniform } = this.#view;
+    const { columns } = this.#view.lists;
     const type = storedType((shape.series[series] as ScannedSeries).type);
     if (isUniform || rows?.length === 0) return this.#column(columns[series] as number, type, rows);
-    const length = rows?.length ?? this.#decoded.rows;
+    if (this.#ranges === undefined || this.#ranges.rows !== rows) this.#ranges = this.#rangesOf(rows);
+    const ranges = this.#ranges;
     const sources: Column[] = [];
+    const sourceOf = new Array<number>(this.#decoded.types.length + 1).fill(-1);
+    const { lists, ends } = ranges;
+    const choices = new Array<number>(lists.length);
+    for (let i = 0; i < lists.length; i++) {
+      const column = columns[(lists[i] as number) + series] as number;
+      if (sourceOf[column + 1] === -1)
+        sourceOf[column + 1] = sources.push(this.#sharedColumn(ranges, column, type)) - 1;
+      choices[i] = sourceOf[column + 1] as number;
+    }
+    const allocate = rows === undefined ? this.#allocate : pooledValues;
+    return sources.length === 1 ? (sources[0] as Column) : spliceColumns(sources, choices, ends, allocate);
+  };
+
+  /** Several series may be in one column of the pack, and it is decoded once. */
+  #sharedColumn({ rows, columns }: RowRanges, column: number, type: DataType): Column {
+    if (columns[column + 1]?.type !== type) columns[column + 1] = this.#column(column, type, rows);
+    return columns[column + 1] as Column;
+  }
+
+  #rangesOf(rows: Uint32Array | undefined): RowRanges {
+    const { members } = this.#view;
+    const length = rows?.length ?? this.#decoded.rows;
+    const lists: number[] = [];
     const ends: number[] = [];
-    for (let nth = 0, end = 0, previous = -2; end < length; nth++) {
+    for (let nth = 0, end = 0; end < length; nth++) {
       const from = end;
       if (nth === members.count - 1) end = length;
       else if (rows === undefined) end = this.#endOf(nth);
       else for (const endRow = this.#endOf(nth); end < length && (rows[end] as number) < endRow; ) end++;
       if (end === from) continue;
-      const column = columns[(members.to[nth] as number) + series] as number;
-      if (column !== previous) sources.push(this.#sharedColumn(column, type, rows));
-      ends[sources.length - 1] = end;
-      previous = column;
+      if (members.to[nth] !== lists.at(-1)) lists.push(members.to[nth] as number);
+      ends[lists.length - 1] = end;
     }
-    const allocate = rows === undefined ? this.#allocate : pooledValues;
-    return sources.length === 1 ? (sources[0] as Column) : spliceColumns(sources, ends, allocate);
-  };
-
-  /** Several series may be in one column of the pack, and it is decoded once. */
-  #sharedColumn(column: number, type: DataType, rows: Uint32Array | undefined): Column {
-    if (this.#taken === undefined || this.#taken.rows !== rows) this.#taken = { rows, columns: [] };
-    const { columns } = this.#taken;
-    if (columns[column + 1]?.type !== type) columns[column + 1] = this.#column(column, type, rows);
-    return columns[column + 1] as Column;
+    return { rows, ends, lists, columns: [] };
   }
 
   #column(column: number, type: DataType, rows: Uint32Array | undefined): Column {
@@ -360,12 +413,13 @@ function* readView(
 }
 
 /** The rows in which a member has a value for one of its series. Undefined if all have one. */
-function filledRowsOf(file: ScannedFile, all: PackRows, { shape, columns, members }: PackView): Uint8Array | undefined {
+function filledRowsOf(file: ScannedFile, all: PackRows, { shape, lists, members }: PackView): Uint8Array | undefined {
   const { pack } = all;
   const { rows } = pack.header;
   const width = shape.series.length;
-  if (columns.length === width && columns.some((column) => column >= 0 && pack.count(column) === rows))
-    return undefined;
+  const { columns } = lists;
+  const isFull = (column: number, at: number) => at < width && column >= 0 && pack.count(column) === rows;
+  if (lists.length === width && columns.some(isFull)) return undefined;
   const maps: (Uint8Array | undefined)[] = pack.types.map(() => undefined);
   let filled: Uint8Array | undefined;
   try {

@@ -20,6 +20,6 @@ export interface ScannedFile
       | "withRows"
       | "withCachedRows"
     >,
-    Partial<Pick<DataFile, "overlaps">> {
+    Partial<Pick<DataFile, "overlaps" | "memberColumns">> {
   readonly record: { readonly index: number };
 }

@@ -22,6 +22,8 @@ const MAX_ID_SPREAD = 64;
 export const DEVICES_PER_STEP = 4096;
 /** A selection is not kept if it lists more ids for each device than this. */
 const MAX_KEPT_IDS = 16;
+/** What is cached for a list has room for all members of a pack, so many lists would waste memory. */
+const MAX_KEYED_LISTS = 16;
 const NO_IDS = new Uint32Array(0);
 
 let seriesIds = NO_IDS;
@@ -44,6 +46,8 @@ export class Selection {
   readonly firstIds: Uint32Array;
   /** If a request lists a device again, the next position with the same device, or -1. */
   nextListing: Int32Array | undefined;
+  /** By list, a text that is equal in all selections that find the same ids for it. Empty if that is not known. */
+  listKeys: readonly string[] = [];
   /** The series ids of the other devices, and where those of each begin. */
   #listedIds: Uint32Array = NO_IDS;
   #listedCount = 0;
@@ -103,6 +107,8 @@ export class Selection {
     const changed = selection.#changedSince(schema, version);
     if (changed === undefined) lookUp(0, ids.length);
     for (const at of changed ?? []) lookUp(at, at + 1);
+    if (selection.lists.size <= MAX_KEYED_LISTS)
+      selection.listKeys = Array.from(selection.lists.keys(), (series) => keyOf(schema, series));
     if (selection.#listedCount <= MAX_KEPT_IDS * ids.length) KEPT.set(ids, { selection, version: schema.version });
     return selection;
   }
@@ -247,6 +253,11 @@ export class Selection {
     }
     return ids;
   }
+}
+
+/** A series that is added later is in no pack that exists now, so only the generation of the schema matters. */
+function keyOf({ generation }: Schema, series: readonly ScannedSeries[]): string {
+  return JSON.stringify([generation, series.map(({ measurement }) => measurement), series.map(({ type }) => type)]);
 }
 
 /** Leaves out missing devices. If all are, `max` is below `min`. */

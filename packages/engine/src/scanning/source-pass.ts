@@ -2,7 +2,6 @@
 
 import { type Steps as AnySteps, DrivenStream, type Pacer, poll, waitFor } from "@ringtide/common";
 import {
-  type Column,
   type ColumnBatch,
   type ColumnReader,
   type ColumnStatistics,
@@ -12,11 +11,10 @@ import {
   hasBit,
   LazyBatch,
   lowerBound,
-  presenceBytes,
   sliceBatch,
   type TimeVector,
 } from "@ringtide/tsfile";
-import type { StatisticsOf } from "../reads.ts";
+import { countBlocks, type StatisticsOf } from "../reads.ts";
 import type { Runs, ScanBatch, ScannedSeries, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
 import { deletionsOver, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { CapturedDevice, requiredOf } from "./device-queue.ts";
@@ -347,21 +345,6 @@ export class SourcePass {
   /** Counts a block, or the member of a pack, that has this many of the requested series. */
   countBlock(file: ScannedFile, series: number, rows: number, isDecoded: boolean): void {
     const { blocks, statistics } = this.request;
-    if (blocks === undefined) return;
-    const count = statistics === undefined ? 1 : series;
-    blocks.inRange += count;
-    blocks.rows += count * rows;
-    if (isDecoded) blocks.decoded += count;
-    blocks.files.add(file);
+    if (blocks !== undefined) countBlocks(blocks, file, statistics === undefined ? 1 : series, rows, isDecoded);
   }
-}
-
-/** The rows in which one of these columns has a value. Undefined if all have one, or if there is no column. */
-export function filledRows(rows: number, columns: readonly Column[]): Uint8Array | undefined {
-  if (columns.length === 0 || columns.some(({ present }) => present === undefined)) return undefined;
-  if (columns.length === 1) return columns[0]?.present;
-  const filled = new Uint8Array(presenceBytes(rows));
-  for (const { present } of columns)
-    for (let i = 0; i < filled.length; i++) (filled[i] as number) |= (present as Uint8Array)[i] as number;
-  return filled;
 }

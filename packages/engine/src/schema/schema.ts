@@ -48,6 +48,11 @@ export class Schema implements OwnSchema {
     return this.#versions.current;
   }
 
+  /** See `SchemaVersions.generation`. */
+  get generation(): number {
+    return this.#versions.generation;
+  }
+
   grownSince(version: symbol): readonly string[] | undefined {
     return this.#versions.grownSince(version);
   }

@@ -1,11 +1,15 @@
 /** The most devices that are remembered. The older half is then dropped. */
 const MAX_CHANGED = 16_384;
 
+let lastGeneration = 0;
+
 /**
  * The versions of a schema, and the devices that changed between the recent ones. With them, a reader can update what it
  * has derived from the schema instead of starting again.
  */
 export class SchemaVersions {
+  /** Changes when a series is altered or removed. No two schemas of a process have the same one. */
+  generation = ++lastGeneration;
   /** Created lazily, and reset by every change. */
   #current: symbol | undefined;
   #changed: string[] = [];
@@ -38,6 +42,7 @@ export class SchemaVersions {
   altered(device: string): void {
     this.grew(device);
     this.#grownFrom = this.#changed.length;
+    this.generation = ++lastGeneration;
   }
 
   changedSince(version: symbol): readonly string[] | undefined {

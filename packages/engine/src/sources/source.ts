@@ -14,6 +14,7 @@ import {
   filterRows,
   hasFullColumn,
   lowerBound,
+  presenceBytes,
   selectColumns,
   statisticsAs,
   type TimeVector,
@@ -169,14 +170,21 @@ export class DeletedRows {
   }
 }
 
+/** The rows in which some column has a value. Undefined if all have one. */
+export function filledRows(batch: ColumnBatch): Uint8Array | undefined {
+  if (hasFullColumn(batch)) return undefined;
+  const { rows, columns } = batch;
+  if (columns.length === 1) return columns[0]?.present;
+  const filled = new Uint8Array(presenceBytes(rows));
+  for (const { present } of columns)
+    for (let i = 0; i < filled.length; i++) (filled[i] as number) |= (present as Uint8Array)[i] as number;
+  return filled;
+}
+
 /** The batch without the rows in which no column has a value. */
 export function withoutEmptyRows(batch: ColumnBatch): ColumnBatch {
-  if (hasFullColumn(batch)) return batch;
-  const used = new Uint8Array((batch.rows + 7) >> 3);
-  for (const { present } of batch.columns)
-    if (present !== undefined)
-      for (let i = 0; i < used.length; i++) used[i] = (used[i] as number) | (present[i] as number);
-  return filterRows(batch, used);
+  const filled = filledRows(batch);
+  return filled === undefined ? batch : filterRows(batch, filled);
 }
 
 /** A series that a read asks for. */

@@ -4,6 +4,7 @@ import { type Clock, Pacer } from "@ringtide/common";
 import type { Range } from "@ringtide/tsfile";
 import type { TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
+import { countBlocks } from "../../reads.ts";
 import {
   type CapturedDevice,
   captureDevice,
@@ -211,10 +212,7 @@ export class ScanSplitter {
     const { blocks, statistics } = this.#request;
     if (blocks === undefined) return;
     const count = statistics === undefined ? 1 : columnsOfWanted(member, wanted).length;
-    blocks.inRange += count;
-    blocks.decoded += count;
-    blocks.rows += count * member.rows;
-    blocks.files.add(file);
+    countBlocks(blocks, file, count, member.rows, true);
   }
 
   /** A task gets one time slice of a long unit, or several shorter units. */

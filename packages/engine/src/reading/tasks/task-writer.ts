@@ -11,6 +11,7 @@ import {
 import type { BlockCounts, TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
 import type { FileSource } from "../../files/file-blocks.ts";
+import { addCounts } from "../../reads.ts";
 import type { CapturedDevice } from "../../scanning/device-queue.ts";
 import { MemoryRows } from "../../scanning/memory-rows.ts";
 import type { ScannedSeries, ScanTask, TaskCounts, TaskData } from "../../scans.ts";
@@ -179,10 +180,8 @@ export class TaskWriter implements ScanTask {
     }
   }
 
-  addCounts({ inRange, decoded, rows, files }: TaskCounts, to: BlockCounts): void {
-    to.inRange += inRange;
-    to.decoded += decoded;
-    to.rows += rows;
-    for (const [file, number] of this.#files) if (files.includes(number)) to.files.add(file);
+  addCounts(counts: TaskCounts, to: BlockCounts): void {
+    const files = Array.from(this.#files.keys()).filter((_, number) => counts.files.includes(number));
+    addCounts({ ...counts, files: new Set(files) }, to);
   }
 }

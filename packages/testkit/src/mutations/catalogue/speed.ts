@@ -110,8 +110,8 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "buffered-rows-share-their-columns",
     file: "packages/engine/src/memory/row-columns.ts",
-    pattern: "start === UNLISTED ? from + 1 : starts.length",
-    replacement: "starts.length",
+    pattern: " && recent.start === start",
+    replacement: "",
     what: "buffered rows with the same types are read alike, although they have other series",
   },
   {
