@@ -1,10 +1,10 @@
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { Progress } from "@ringtide/program";
 import yargs from "yargs";
-import { importFile } from "../src/csv/import.ts";
+import { importFiles } from "../src/csv/import.ts";
 import { withOwnNames } from "../src/csv/iotdb-flags.ts";
 import { READ_FLAGS, READ_NAMES, readOptionsOf } from "../src/csv/read-flags.ts";
 
@@ -42,16 +42,22 @@ export class CsvFile {
 
   /** `flags` as typed in a shell. They may name the device as DEVICE. */
   async import(flags = "", path = this.path): Promise<Outcome> {
-    const hasPaths = readFileSync(path, "utf8").includes(this.device);
+    const inputs = statSync(path).isFile() ? [path] : globSync(`${path}/*.csv`);
+    const hasPaths = inputs.some((file) => readFileSync(file, "utf8").includes(this.device));
     const words = (flags.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(["'])(.*)\1$/, "$2"));
     const all = [...(hasPaths || words.includes("--database") ? [] : ["--into", this.device]), ...words];
     const parser = yargs(withOwnNames(all, READ_NAMES)).options(READ_FLAGS);
     const parsed = parser.parserConfiguration({ "duplicate-arguments-array": false }).fail(false).parseSync();
     const progress = new Recorded();
     const parts = { session: this.#session, progress, signal: new AbortController().signal };
+    const printed: string[] = [];
+    const print = (line: string): void => void printed.push(line);
+    const onFailure = (error: Error): never => {
+      throw error;
+    };
     try {
-      const { preview = [], summary, isWhole } = await importFile(path, { ...parts, options: readOptionsOf(parsed) });
-      const said = progress.text + [...preview, summary].join("\n");
+      const isWhole = await importFiles([path], { ...parts, options: readOptionsOf(parsed), print, onFailure });
+      const said = progress.text + printed.join("\n");
       return { end: isWhole ? "whole" : "partial", said: said.replaceAll(this.path, "FILE") };
     } catch (error) {
       const { code, message } = asRingtideError(error);

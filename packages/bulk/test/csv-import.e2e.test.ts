@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { importTable, type Place } from "../src/csv/index.ts";
+import { importTable, type Place, planImport } from "../src/csv/index.ts";
 import { FORMS, REPEATED_TIMES, TIME_COLUMNS, UNCHANGED, VALUES } from "./csv-cases.ts";
 import { CsvFile } from "./csv-files.ts";
 import { nodeForImports } from "./import-node.ts";
@@ -159,11 +159,16 @@ it.each(["-", "1.#QNAN"])(
 it("reads marks as null after resuming, although the first run has created the series", async () => {
   const csv = fileOf(`Time,v\n${T0},1.5\n${T1},-\n`);
   const parts = { session: node.session, signal: new AbortController().signal, say: () => {}, passed: () => {} };
-  const table = { path: csv.path, storedAt: csv.path, sizeBytes: 0, options: { into: csv.device } };
+  const options = { into: csv.device };
+  const table = { path: csv.path, file: csv.path, storedAt: csv.path, sizeBytes: 0, options };
   const places: Place[] = [];
   const reached = async (place: Place): Promise<void> => void places.push(place);
-  const run = (first?: Place) =>
-    importTable(table, { ...parts, rejectsPath: `${csv.path}.failed.csv`, batchFields: 1, first, reached });
+  const run = async (first?: Place) => {
+    const onFailure = (error: Error) => expect.fail(error.message);
+    const planning = { ...parts, options, onFailure, isPreview: false, placeOf: async () => first };
+    const [planned = expect.fail()] = (await planImport([table], planning)).tables;
+    return importTable(planned, { ...parts, rejectsPath: `${csv.path}.failed.csv`, batchFields: 1, reached });
+  };
   await run();
   expect(await run(places.find(({ rows }) => rows === 1))).toMatchObject({ stored: 1, empty: 1, rejected: 0 });
 });

@@ -148,7 +148,7 @@ describe("a workbook", () => {
       { name: "Copy", rows, cells },
     ];
     const file = fileOf(await writeXlsx({ sheets }));
-    expect((await file.import()).said).not.toContain("formula");
+    expect((await file.import("--sheet Plain")).said).not.toContain("formula");
     const { said } = await file.import("--sheet Data");
     expect(said).toContain("1 formula without a saved result");
     expect(await file.points()).toEqual({ ...V, w: [`${T1}=4`] });
@@ -180,7 +180,7 @@ describe("a workbook", () => {
       { name: "May", rows },
     ];
     const file = fileOf(await writeXlsx({ sheets }));
-    expect((await file.import()).said).toContain("reading sheet 'Cover', and not 'May'; --sheet chooses another");
+    expect((await file.import()).said).toContain("FILE/Cover: skipped, because it has no times");
     expect((await file.import("--sheet June")).said).toContain("no sheet 'June'; it has 'Cover', 'May'");
     expect((await file.import("--sheet May")).said).toContain("rejected: FILE: line 4");
     const failed = `${file.path}.May.failed.csv`;
@@ -215,9 +215,8 @@ describe("a ZIP archive", () => {
     }
   });
 
-  it("with several tables needs --entry", async () => {
-    const file = fileOf(zipOf({ "a.csv": "x", "b.csv": CSV }));
-    expect((await file.import()).said).toContain("--entry a.csv, --entry b.csv");
+  it("with several tables gives the one of --entry", async () => {
+    const file = fileOf(zipOf({ "a.csv": CSV.replace(",1", ",7"), "b.csv": CSV }));
     expect([(await file.import("--entry b.csv")).end, await file.points()]).toEqual(["whole", V]);
   });
 

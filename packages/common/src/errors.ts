@@ -111,6 +111,11 @@ export const ERRORS = {
     400,
     "A systemd service or the tables gateway could not be installed or started. See docs/plant.md.",
   ),
+  CSV_CONFLICT: wrongInput(
+    1032,
+    400,
+    "An import would replace points with other values, and has stopped before writing. See docs/csv.md.",
+  ),
 
   PATH_NOT_FOUND: wrongData(2001, 304, "The series does not exist."),
   STORAGE_GROUP_NOT_FOUND: wrongData(

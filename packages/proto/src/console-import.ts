@@ -28,15 +28,26 @@ export interface ImportState {
   readonly error: { readonly code: string; readonly message: string } | undefined;
   /** The sheets of a workbook, and the tables of an archive. */
   readonly choices: { readonly sheet?: readonly string[]; readonly entry?: readonly string[] };
-  /** The start of the file, with long lines truncated. */
+  /** The start of the first table, or of the one that has failed, with long lines truncated. */
   readonly lines: readonly string[];
   readonly preview: ImportPreview | undefined;
   /** Set once writing has begun. */
-  readonly written: { readonly rows: number; readonly rejected: number; readonly line: number } | undefined;
+  readonly written: ImportWritten | undefined;
   /** A write has failed, so some rows after `written.line` may be stored too. */
   readonly mayHaveWrittenMore: boolean;
   /** Set when the import is complete. */
   readonly result: ImportCounts | undefined;
+}
+
+/** How far an import has come. A node of 0.6.0 imports one table, and sends neither of the optional fields. */
+export interface ImportWritten {
+  readonly rows: number;
+  readonly rejected: number;
+  readonly line: number;
+  /** The name of the table that has this line, if the file has several. */
+  readonly table?: string | undefined;
+  /** The counts of the tables that it has begun, in the order of `ImportPreview.tables`. */
+  readonly tables?: readonly { readonly rows: number; readonly rejected: number }[];
 }
 
 /** What became of the rows of an import. */
@@ -52,15 +63,22 @@ export interface ImportCounts {
   readonly isWhole: boolean;
 }
 
+/** A file, a sheet of a workbook, or an entry of an archive. */
+export interface ImportedTable extends ImportCounts {
+  readonly name: string;
+  /** Its device, or the parent of its devices. Undefined if it has paths of its own. */
+  readonly into: string | undefined;
+}
+
 export interface ImportPreview extends ImportCounts {
+  /** A node of 0.6.0 does not send it. */
+  readonly tables?: readonly ImportedTable[];
   readonly series: readonly ImportedSeries[];
   readonly hasMoreSeries: boolean;
   /** The earliest and latest timestamp, as numbers and as dates in `zone`. */
   readonly range: { readonly from: string; readonly to: string; readonly dates: readonly string[] } | undefined;
   readonly zone: string;
   readonly headerLine: number | undefined;
-  /** Tells whether the import has reported something that its preview did not. */
-  readonly noticeCount: number;
 }
 
 export interface ImportedSeries {

@@ -1,7 +1,7 @@
 import { homedir } from "node:os";
 import { FORMULA_NOTE } from "@ringtide/bulk";
 import type { ReadOptions } from "@ringtide/bulk/csv";
-import { exportRows, importFile, parseReadFlags, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
+import { exportRows, importFiles, parseReadFlags, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
 import type { Session } from "@ringtide/client";
 import { printable } from "@ringtide/common";
 import { withForwardSlashes } from "@ringtide/common/node";
@@ -20,18 +20,20 @@ export async function runCsvCommand(
 ): Promise<void> {
   const path = withForwardSlashes(file).replace(/^~(?=\/)/, homedir);
   const progress = new Progress();
+  const onFailure = (error: unknown): void => {
+    const { code, message } = options.explained(error);
+    progress.clear();
+    options.say(`${code}: ${printable(message)}\n`);
+  };
   try {
     if (kind === "import") {
-      const parts = { session, options: optionsOf(rest, options), progress, signal };
-      const { preview = [], summary } = await importFile(path, parts);
-      for (const line of [...preview, summary]) progress.say(line);
+      const print = progress.say;
+      await importFiles([path], { session, options: optionsOf(rest, options), progress, signal, print, onFailure });
       return;
     }
     await exportTo(path, rest, options, { session, progress, signal });
   } catch (error) {
-    const { code, message } = options.explained(error);
-    progress.clear();
-    options.say(`${code}: ${printable(message)}\n`);
+    onFailure(error);
   }
 }
 

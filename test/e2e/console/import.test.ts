@@ -1,13 +1,14 @@
 /** The console's import page, from an empty node on. The tests build on each other. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import type { ImportState } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
 import { writeXlsx } from "hucre/xlsx";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { temporaryDirectory } from "../../support/scripts.ts";
 import { basic, send, urlOf } from "../http/support.ts";
 import { button, plotOf } from "./plot-support.ts";
 import { MARKUP } from "./sql-support.ts";
@@ -34,11 +35,16 @@ async function asRoot(sql: string): Promise<string> {
   return text.trimEnd().split("\n").at(-1) ?? "";
 }
 
-async function drop(page: Page, name: string, content: Uint8Array): Promise<void> {
+function drop(page: Page, name: string, content: Uint8Array): Promise<void> {
+  return dropAll(page, [[name, content]]);
+}
+
+async function dropAll(page: Page, files: readonly (readonly [name: string, content: Uint8Array])[]): Promise<void> {
   await page.getByRole("heading", { level: 1 }).waitFor();
   const dataTransfer = await page.evaluateHandle(`(() => {
     const transfer = new DataTransfer();
-    transfer.items.add(new File([new Uint8Array(${JSON.stringify([...content])})], ${JSON.stringify(name)}));
+    for (const [name, bytes] of ${JSON.stringify(files.map(([name, content]) => [name, [...content]]))})
+      transfer.items.add(new File([new Uint8Array(bytes)], name));
     return transfer;
   })()`);
   await page.getByRole("main").dispatchEvent("drop", { dataTransfer });
@@ -70,6 +76,12 @@ function twoDevices(rows: number): Buffer {
   return Buffer.from(`Time,Device,v\n${lines.join("")}`);
 }
 
+/** A row for each of 146 hours. */
+function logger(offset: number, header = "Time,Temperature (°C)"): string {
+  const rowOf = (i: number) => `${new Date(START_MS + i * HOUR_MS).toISOString()},${offset + (i % 24) / 4}\n`;
+  return `${header}\n${Array.from({ length: 146 }, (_, i) => rowOf(i)).join("")}`;
+}
+
 describe.skipIf(!hasChromium)("in a browser", () => {
   it("a dropped workbook becomes a plot of its time range, and a saved dashboard", async () => {
     const rows = Array.from({ length: 48 }, (_, i) => [new Date(START_MS + i * HOUR_MS), i, 20 + Math.sin(i / 4)]);
@@ -79,7 +91,7 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     await drop(page, "hall 1.xlsx", await writeXlsx({ sheets }));
     await page.getByText("48 rows from 2021-06-01 00:00:00 +02:00 to 2021-06-02 23:00:00 +02:00").waitFor();
     expect((await rowsOf(page, "Series of the file"))[1]).toMatch(
-      /^root.imports.hall_1."Temperature \(°C\)".*DOUBLE.*°C.*48/,
+      /^root.imports."hall 1"."Temperature \(°C\)".*DOUBLE.*°C.*48/,
     );
     expect(await asRoot("COUNT TIMESERIES root")).toBe("0");
     await inspect(page, "preview");
@@ -88,6 +100,9 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     await button(page, "Update preview").click();
     await page.getByText("root.plant.hall.No").waitFor();
     await button(page, "Import").click();
+    await page.getByText(/^Imported 48 rows from 2021-06-01 .* into root.plant.hall\./).waitFor();
+    await page.getByRole("link", { name: "Open in Explorer" }).click();
+    await page.getByRole("heading", { level: 1, name: "Explorer" }).waitFor();
     await plotOf(page).locator("canvas").waitFor();
     const shown = new URLSearchParams(page.url().replace(/.*\?/, ""));
     expect(shown.getAll("series")).toEqual(['root.plant.hall."Temperature (°C)"']);
@@ -99,7 +114,7 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     await page.reload();
     await page.getByRole("article").locator("canvas").waitFor();
     await goTo(page, "Import");
-    await page.getByText("Imported 48 rows.").waitFor();
+    await page.getByText("Imported 48 rows").waitFor();
   });
 
   it("an ambiguous file offers the corrections, keeps markup as text, and returns its rejected rows", async () => {
@@ -115,13 +130,106 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     await page.getByText("from 2021-04-03 00:00:00 UTC").waitFor();
     expect((await rowsOf(page, "Series of the file"))[1]).toContain(MARKUP);
     await button(page, "Import").click();
-    await page.getByText("Imported 2 rows. Rejected: 1 row. Without values: 1 row.").waitFor();
+    await page.getByText("into root.imports.days. Rejected: 1 row. Without values: 1 row.").waitFor();
     await inspect(page, "done");
     const [download] = await Promise.all([
       page.waitForEvent("download"),
       button(page, "Download 1 rejected row").click(),
     ]);
     expect(readFileSync(await download.path(), "utf8")).toContain("\tSum\t3");
+  });
+
+  it("a ZIP of three loggers keeps all rows after a double click, plots them, and takes back a corrected row", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import" });
+    const roof = `${logger(10)}noon,7\n`;
+    const files = Object.entries({ hall: logger(20), roof, yard: logger(0) });
+    // The page packs files with these names, which a dropped directory gives them, into loggers.zip.
+    await dropAll(
+      page,
+      files.map(([name, text]) => [`loggers/${name}.csv`, Buffer.from(text)]),
+    );
+    await page.getByText(/Ready to import 438 rows .* into 3 devices/).waitFor();
+    await inspect(page, "loggers");
+    // Both clicks arrive before the node has answered the first.
+    await button(page, "Import").evaluate((element) => {
+      element.click();
+      element.click();
+    });
+    await page.getByText(/^Imported 438 rows .* into 3 devices\. Rejected: 1 row/).waitFor();
+    const plot = page.getByRole("article", { name: "Stored points" });
+    await plot.locator("canvas").waitFor();
+    for (const name of ["hall", "roof", "yard"]) await plot.getByText(name).first().waitFor();
+    expect((await rowsOf(page, "Tables of the file"))[1]).toMatch(/roof.csv.*root.imports.loggers.roof.*146.*1/);
+    expect(await page.getByRole("alert").count()).toBe(1);
+    await inspect(page, "loggers-done");
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      button(page, "Download 1 rejected row of roof.csv").click(),
+    ]);
+    const corrected = readFileSync(await download.path(), "utf8").replace(",noon,", ",2021-07-01T12:00:00Z,");
+    await drop(page, download.suggestedFilename(), Buffer.from(corrected));
+    await page.getByText(/Ready to import 1 row .* into root.imports.loggers.roof\./).waitFor();
+    await button(page, "Import").click();
+    await page.getByText("Imported 1 row").waitFor();
+    expect(await asRoot("SELECT count(*) FROM root.imports.loggers.*")).toMatch(/146,147,146$/);
+  });
+
+  it("a file that would replace points offers another device, or to overwrite them", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import" });
+    const lowest = (device: string) => asRoot(`SELECT min_value(v) FROM root.imports.${device}`);
+    const preview = async (name: string, offset: number): Promise<void> => {
+      await drop(page, name, Buffer.from(logger(offset, "Time,v")));
+      await page.getByText("Imported 146 rows").waitFor({ state: "detached" });
+    };
+    const confirm = async (): Promise<void> => {
+      await button(page, "Import").click();
+      await page.getByText("Imported 146 rows").waitFor();
+    };
+    for (const [name, offset] of [
+      ["temp.hall.csv", 1],
+      ["temp.roof.csv", 2],
+      ["temp.hall.csv", 1],
+    ] as const) {
+      await preview(name, offset);
+      await confirm();
+    }
+    await preview("temp.hall.csv", 3);
+    await page.getByText("would replace 146 stored points with other values").waitFor();
+    expect(await button(page, "Import").count()).toBe(0);
+    await inspect(page, "conflict");
+    await page.getByRole("button", { name: /^Use --into .*temp.hall_2/ }).click();
+    await confirm();
+    await preview("temp.roof.csv", 4);
+    await button(page, "Use --overwrite").click();
+    await confirm();
+    const devices = ['"temp.hall"', '"temp.hall_2"', '"temp.roof"'];
+    expect((await Promise.all(devices.map(lowest))).map((row) => row.at(-1))).toEqual(["1", "3", "4"]);
+  });
+
+  it("a directory is imported in one go", async () => {
+    const parent = temporaryDirectory();
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    mkdirSync(join(parent, "site"));
+    writeFileSync(join(parent, "site", "süd.csv"), logger(1, "Time,v"));
+    const rows = logger(2, "Time,v")
+      .split("\n")
+      .map((line) => line.split(","));
+    writeFileSync(join(parent, "site", "north.xlsx"), await writeXlsx({ sheets: [{ name: "Data", rows }] }));
+    const page = await openConsole(cluster, { fragment: "#/import" });
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, "Choose a directory").click()]);
+    await chooser.setFiles(join(parent, "site"));
+    await button(page, "Import").click();
+    await page.getByText("Imported 292 rows").waitFor();
+    expect(await asRoot("SELECT count(north.v), count(süd.v) FROM root.imports.site")).toMatch(/146,146$/);
+  });
+
+  it("an upload that never starts can be stopped", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import" });
+    await page.route(/import\/upload/, () => {});
+    await choose(page, "stuck.csv", Buffer.from(logger(0)));
+    await button(page, "Stop").click();
+    await button(page, "Choose a file").waitFor();
+    expect(await page.getByRole("alert").count()).toBe(0);
   });
 });
 
@@ -169,6 +277,20 @@ describe("with passwords", () => {
     expect((await post("root", "import/run", { id })).status).toBe(400);
   });
 
+  it("stops an upload whose file does not arrive, or arrives only in part", async () => {
+    for (const isSending of [false, true]) {
+      const { id } = JSON.parse((await begin("root", 100)).text) as ImportState;
+      const headers = { "ringtide-console": "1", cookie: cookies.get("root") ?? "" };
+      const body = new ReadableStream({ start: (stream) => stream.enqueue(Buffer.from("Time,v\n")) });
+      const url = `${urlOf(cluster)}/console/import/upload?id=${id}`;
+      const sent = isSending ? fetch(url, { method: "POST", headers, body, duplex: "half" }) : undefined;
+      await eventually("the bytes have arrived", async () => !isSending || !!(await stateOf("root", id)).progress);
+      const stopped = JSON.parse((await post("root", "import/stop", { id })).text) as ImportState;
+      expect(stopped).toMatchObject({ isRunning: false, error: { message: expect.stringContaining("was stopped") } });
+      await Promise.allSettled([sent]);
+    }
+  });
+
   it("imports with the user's privileges, and hides the file from others", async () => {
     const { id, preview } = await upload("ann", "Time,v (kW)\n2021-01-01,1\n");
     expect(preview?.series).toMatchObject([{ path: 'root.site.ann.f."v (kW)"' }]);
@@ -181,8 +303,9 @@ describe("with passwords", () => {
     await settled("ann", id);
     await post("ann", "import/run", { id });
     const { result, notices } = await settled("ann", id);
-    expect([result?.stored, notices.at(-1)]).toEqual([
+    expect([result?.stored, notices[0], notices.at(-1)]).toEqual([
       1,
+      expect.stringContaining("without READ_TIMESERIES, the import cannot check"),
       expect.stringMatching(/1 unit could not be stored.*ALTER_TIMESERIES/),
     ]);
     expect(await asRoot("COUNT TIMESERIES root.site")).toBe("1");
@@ -237,7 +360,10 @@ describe("with passwords", () => {
   });
 
   it.skipIf(!hasChromium)("an interrupted import says what it has stored, even after a crash of the node", async () => {
-    const page = await openConsole(cluster, { fragment: "#/import", expectedErrors: [NODE_DOWN, /status of 503/] });
+    const page = await openConsole(cluster, {
+      fragment: "#/import",
+      expectedErrors: [NODE_DOWN, /status of 503/, /status of 403 .*panel/],
+    });
     await logIn(page, "bob", PASSWORD);
     await choose(page, "two.csv", twoDevices(100_000));
     await button(page, "Import").waitFor();

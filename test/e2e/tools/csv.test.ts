@@ -87,6 +87,7 @@ it.each([
   await succeeds("export-csv.sh", "-td", "first", "-q", sql, ...words);
   await empty();
   expect(await succeeds("import-csv.sh", "-f", "first")).toBe(`imported ${rows.length} rows of first/dump0.csv\n`);
+  await succeeds("import-csv.sh", "first");
   expect(await rowsOf(sql)).toEqual(rows);
   await succeeds("export-csv.sh", "-ft", "csv", "-t", "second", "-q", sql, ...words);
   expect(textOf("second/dump0.csv")).toBe(textOf("first/dump0.csv"));
@@ -141,7 +142,7 @@ it("writes rejected rows to a file that can be imported once it is corrected", a
   ]);
   const failed = textOf("failed/in.csv.failed.csv");
   expect(failed.split("\n")).toEqual([
-    "\ufeffreason (decimal comma);Time;kWh(DOUBLE);on(INT32)",
+    "\ufeffreason (decimal comma) (flags into=root.a.d);Time;kWh(DOUBLE);on(INT32)",
     "line 3: kWh: 'two' is not a valid DOUBLE;2;two;",
     "line 4: the row has no time;;3,5;",
     expect.stringMatching(/^line 5: on: TYPE_MISMATCH: [^;]+;4;;1$/),
@@ -179,6 +180,18 @@ it("imports nothing from a file with ambiguous dates, and continues with the nex
   const { code, err } = await run("import-csv.sh", "in");
   expect([code, err]).toEqual([1, expect.stringMatching(/CSV_AMBIGUOUS: in\/1.csv: .* --dates dmy or --dates mdy/)]);
   expect((await rowsOf("SHOW TIMESERIES")).map(([path]) => path)).toEqual(["root.a.d.second"]);
+});
+
+it("gives a device to each logger of a directory, and refuses to replace their points", async () => {
+  mkdirSync(`${cwd}/in`);
+  put("in/hall.csv", "Time,v\n2026-01-01,1\n");
+  put("in/roof.csv", "Time,v\n2026-01-01,2\n");
+  expect(await succeeds("import-csv.sh", "--into", "root.a", "in")).toBe(
+    "imported 1 row of in/hall.csv into root.a.hall\nimported 1 row of in/roof.csv into root.a.roof\n",
+  );
+  const { code, err } = await run("import-csv.sh", "--into", "root.a.hall", "in/roof.csv");
+  expect([code, err]).toEqual([1, expect.stringMatching(/CSV_CONFLICT: .* 1 stored point .* --overwrite/)]);
+  expect(await rowsOf("SELECT hall.v, roof.v FROM root.a")).toEqual([[Date.parse("2026-01-01"), 1, 2]]);
 });
 
 it("says how to resume when the disk for rejected rows is full, and loses none of them", async () => {

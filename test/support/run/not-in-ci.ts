@@ -38,7 +38,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
       "test/e2e/console/{access,alerts,charts,dashboards,deletions,login,outages,remote,reports,sites,watch-a-plant}.test.ts",
     packages: ["console", "server"],
   },
-  { files: "test/e2e/console/import.test.ts", packages: ["bulk", "console", "server"] },
+  { files: "test/e2e/console/{import,import-failure}.test.ts", packages: ["bulk", "console", "server"] },
   {
     files: "test/e2e/console/{explorer,pages,plot,signals,sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
     packages: ["console"],

@@ -1,56 +1,46 @@
 import { counted, hasCode, type Precision, ttlFinder } from "@ringtide/common";
-import type { ImportCounts } from "@ringtide/proto";
+import type { ImportCounts, ImportedTable } from "@ringtide/proto";
 import type { ImportSession } from "../import-session.ts";
 import { expiredRowsNote, ttlsOf } from "../ttls.ts";
 import type { Repeats } from "./checks/duplicates.ts";
 import { type Contents, ContentsSurvey } from "./contents.ts";
-import type { Table } from "./files/table.ts";
 import { createDatabase } from "./influx/database.ts";
 import type { WriteParts } from "./ingest/batch.ts";
 import { LastPass } from "./ingest/last-pass.ts";
 import { addRejects } from "./ingest/rejected-rows.ts";
 import { type Place, START } from "./ingest/resume-position.ts";
 import { Units } from "./ingest/units.ts";
-import { type Defaults, type PlanParts, REDO } from "./plan.ts";
-import { type Prepared, prepare } from "./prepare.ts";
+import { REDO } from "./plan.ts";
+import type { PlannedTable, PlanningParts } from "./planned-table.ts";
+import type { Prepared } from "./prepare.ts";
 
-/* Imports or previews a table. Both run the same passes, so a preview has the notices of the import. */
+/* Imports or previews planned tables. Both run the same passes, so a preview has the notices of the import. */
 
-export interface PreviewParts {
-  readonly session: ImportSession;
-  readonly signal: AbortSignal;
-  readonly say: (line: string) => void;
-  /** Reports the bytes that the current pass has read. Only the last pass of an import writes. */
-  readonly passed: (bytes: number, isWriting: boolean) => void;
-  readonly defaults?: Defaults | undefined;
-  readonly opened?: PlanParts["opened"];
-}
+type PassParts = Pick<PlanningParts, "session" | "signal" | "say" | "passed">;
 
-export interface TableImportParts extends PreviewParts, WriteParts {
+export interface TableImportParts extends PassParts, WriteParts {
   readonly rejectsPath: string;
   readonly batchFields?: number | undefined;
-  /** Where an interrupted import of this table, with the same options, has stopped. */
-  readonly first?: Place | undefined;
   /** Called before the first write, and after each batch. */
   readonly reached: (place: Place) => Promise<void>;
 }
 
-export interface Preview extends ImportCounts, Contents {
-  /** The time zone of dates without an offset. */
+export interface Preview extends Contents {
+  readonly tables: readonly ImportedTable[];
+  /** The time zone of dates without an offset, in the first table. */
   readonly zone: string;
-  /** Undefined if the file has no header, or several. */
-  readonly headerLine: number | undefined;
 }
 
-export async function importTable(table: Table, parts: TableImportParts): Promise<ImportCounts> {
-  const { session, signal, say, rejectsPath, batchFields, first: saved = START, reached } = parts;
-  const defaults = saved.hasNullMarks ? { ...parts.defaults, hasNullMarks: saved.hasNullMarks } : parts.defaults;
-  const prepared = await prepareTable(table, { ...parts, defaults });
-  const first: Place = prepared.hasNullMarks === true ? { ...saved, hasNullMarks: true } : saved;
+export async function importTable(planned: PlannedTable, parts: TableImportParts): Promise<ImportedTable> {
+  const { session, signal, say, rejectsPath, batchFields, reached } = parts;
+  const { table, first } = planned;
+  const prepared = await planned.prepared();
+  planned.forget();
   const { rows } = prepared;
+  const { database } = rows.plan.options;
   const units = new Units(session, signal, false);
   await reached(first);
-  if (table.options.database !== undefined) await createDatabase(table.options.database, session);
+  if (database !== undefined) await createDatabase(database, session);
   const place = await new LastPass({
     rows,
     first,
@@ -58,7 +48,7 @@ export async function importTable(table: Table, parts: TableImportParts): Promis
     batchFields,
     say,
     reached,
-    passed: (bytes) => parts.passed(bytes, true),
+    passed: (bytes) => parts.passed(table, bytes, true),
     write: async (batch) => {
       const rejected = await batch.write(parts);
       await units.add(batch);
@@ -68,52 +58,36 @@ export async function importTable(table: Table, parts: TableImportParts): Promis
       addRejects(rejectsPath, sizeBytes, rows.rejectedText(rejected, sizeBytes === 0)),
   }).run();
   if (place.expired > 0) say(`${table.path}: ${expiredRowsNote(place.expired)}`);
-  return finish(prepared, place, units, say);
+  return { name: table.path, into: planned.into, ...finish(prepared, place, units, say) };
 }
 
-/** Reads the whole table, and writes nothing. It cannot know which series the cluster would refuse. */
-export async function previewTable(table: Table, parts: PreviewParts): Promise<Preview> {
+/** Reads the whole tables, and writes nothing. It cannot know which series the cluster would refuse. */
+export async function previewTables(all: readonly PlannedTable[], parts: PassParts): Promise<Preview> {
   const { session, signal } = parts;
   const say = (line: string): void => parts.say(line.replace(REDO, "import with"));
-  const prepared = await prepareTable(table, { ...parts, say });
-  const { rows, headerLine } = prepared;
-  const units = new Units(session, signal, true);
-  const survey = new ContentsSurvey(rows.precision, await ttlsIfAllowed(session), Date.now());
-  const place = await new LastPass({
-    rows,
-    first: START,
-    maxWriteBytes: session.cluster.maxWriteBytes,
-    say,
-    passed: (bytes) => parts.passed(bytes, false),
-    write: async (batch) => {
-      batch.expired = survey.add(batch);
-      await units.add(batch);
-      return batch.rejected;
-    },
-  }).run();
-  if (place.expired > 0)
-    say(`${table.path}: a TTL would hide ${counted(place.expired, "row")} at once. SHOW ALL TTL lists the TTLs`);
-  const zone = rows.plan.options.zone ?? "UTC";
-  return { ...finish(prepared, place, units, say), ...survey.contents, zone, headerLine };
-}
-
-async function prepareTable(table: Table, parts: PreviewParts): Promise<Prepared> {
-  const { session, signal, say, passed, defaults, opened } = parts;
-  const { path, storedAt, options } = table;
-  const precision = session.cluster.precision as Precision;
-  const checked = (bytes: number): void => passed(bytes, false);
-  const prepared = await prepare(path, session, {
-    storedAt,
-    options,
-    defaults,
-    opened,
-    precision,
-    signal,
-    say,
-    passed: checked,
-  });
-  for (const column of prepared.skipped) say(`skipped: ${column}`);
-  return prepared;
+  const survey = new ContentsSurvey(session.cluster.precision as Precision, await ttlsIfAllowed(session), Date.now());
+  const tables: ImportedTable[] = [];
+  for (const planned of all) {
+    const { path } = planned.table;
+    const prepared = await planned.prepared();
+    const units = new Units(session, signal, true);
+    const place = await new LastPass({
+      rows: prepared.rows,
+      first: START,
+      maxWriteBytes: session.cluster.maxWriteBytes,
+      say,
+      passed: planned.checked,
+      write: async (batch) => {
+        batch.expired = survey.add(batch);
+        await units.add(batch);
+        return batch.rejected;
+      },
+    }).run();
+    if (place.expired > 0)
+      say(`${path}: a TTL would hide ${counted(place.expired, "row")} at once. SHOW ALL TTL lists the TTLs`);
+    tables.push({ name: path, into: planned.into, ...finish(prepared, place, units, say) });
+  }
+  return { ...survey.contents, tables, zone: all[0]?.zone ?? "UTC" };
 }
 
 async function ttlsIfAllowed(session: ImportSession): Promise<(device: string) => number | undefined> {

@@ -12,6 +12,10 @@ export interface ReadOptions {
   readonly tags?: true;
   /** Show what would be stored, and write nothing. */
   readonly preview?: true | undefined;
+  /** Replace points with other values. */
+  readonly overwrite?: true | undefined;
+  /** Whether the tables of the import share `into`, or each gets a device below it. By default, their times decide. */
+  readonly devices?: "shared" | "separate" | undefined;
   /** The file to read in a ZIP archive. */
   readonly entry?: string | undefined;
   /** The sheet to read in a workbook. */

@@ -1,5 +1,6 @@
 import { counted, listed, type Precision } from "@ringtide/common";
 import { isFixedOffset } from "@ringtide/sql";
+import type { Extents } from "./checks/extents.ts";
 import { RowOrder } from "./checks/row-order.ts";
 import { keyOf, type Titles, titlesOf } from "./columns/column-headers.ts";
 import type { ColumnSurvey } from "./columns/column-survey.ts";
@@ -17,6 +18,7 @@ import {
 } from "./parsing/layout.ts";
 import { layoutWithQuotes } from "./parsing/quote-detection.ts";
 import { type Decided, decidedIn } from "./parsing/reason-header.ts";
+import { flagsToRecord } from "./parsing/recorded-flags.ts";
 import { type CsvRecord, isBlank, recordsOf } from "./parsing/records.ts";
 import { ambiguous, encodingOf, type TextFile, unreadable } from "./parsing/text-file.ts";
 import { doubtfulPart, namesClock, positionsOf } from "./times/time-columns.ts";
@@ -40,6 +42,7 @@ export interface Plan extends Titles {
   readonly rows: number;
   /** The timestamps of each series strictly increase, so there are no duplicates. */
   readonly isAscending: boolean;
+  readonly extents: Extents;
   /** The time zone of dates without an offset, if there are any and neither the user nor the file names it. */
   readonly assumedZone: string | undefined;
   /** The formats detected in the entire file, which its rejected rows alone may not reveal. */
@@ -58,10 +61,10 @@ export interface FirstPlan extends Plan {
 
 /** Unlike options, these apply only to a file that does not say otherwise. */
 export interface Defaults {
-  readonly into?: string;
+  readonly into?: string | undefined;
   readonly zone?: string;
   /** Marks such as `-` among numbers are null, even if their series exist. */
-  readonly hasNullMarks?: true;
+  readonly hasNullMarks?: true | undefined;
 }
 
 export interface PlanParts {
@@ -111,7 +114,8 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
   };
   describe(layout, titles, parts.options, say);
   requireYear(path, layout, options);
-  const survey = new Survey(path, layout, titles, options, precision);
+  const likelyZone = options.zone ?? defaultZone(layout, parts);
+  const survey = new Survey(path, layout, titles, options, { precision, zone: likelyZone });
   for await (const records of recordsOf(file, layout.dialect, passed)) for (const record of records) survey.add(record);
   survey.check(say);
   const hasTypes = header[0] === "Time" && titles.columns.some(({ type }) => type !== undefined);
@@ -138,8 +142,9 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
     dates: times.isOrderKnown ? times.order : undefined,
     zone: parts.options.zone === undefined && hasLocalTimes ? options.zone : undefined,
     roles: decidedRoles(layout),
+    flags: flagsToRecord(parts.options),
   } as const;
-  const order = { rows: survey.rows, isAscending: survey.isAscendingIn(times) };
+  const order = survey.orderIn(times, options.zone ?? likelyZone);
   const base = { ...titles, file, layout, options, times, ...order, assumedZone };
   const planWith = (nullMarks: readonly string[]): Plan => {
     const columnsByMeasurement = survey.values.columns();
@@ -154,6 +159,11 @@ export async function planOf(file: TextFile, parts: PlanParts): Promise<FirstPla
 /** Joins the headers and units of the time columns. */
 function timeHeading({ titles, unitRows, time }: Layout): string {
   return [titles, ...unitRows].flatMap(({ fields }) => positionsOf(time).map((at) => fields[at] ?? "")).join(" ");
+}
+
+/** The zone that the local times get if neither the user nor the header names one. */
+function defaultZone(layout: Layout, { defaults }: PlanParts): string | undefined {
+  return defaults?.zone === undefined ? undefined : (zoneInPreamble(layout, () => {}) ?? defaults.zone);
 }
 
 const ZONE_LABEL = /^\W*(?:time.?zone|zeitzone)\b[\s"',;:=]*/i;
@@ -270,6 +280,11 @@ function isHeader({ text }: CsvRecord, { titles, unitRows }: Layout): boolean {
   return text === titles.text || (unitRows.length > 0 && unitRows.some((row) => row.text === text));
 }
 
+interface TimeContext {
+  readonly precision: Precision;
+  readonly zone: string | undefined;
+}
+
 class Survey {
   readonly #path: string;
   readonly #layout: Layout;
@@ -277,6 +292,7 @@ class Survey {
   readonly #options: ReadOptions;
   /** The time format is known only at the end. If this guess is right, sorted files need no pass for duplicates. */
   readonly #guess: TimeForm;
+  readonly #guessedZone: string | undefined;
   readonly #reader: TimeReader;
   readonly #order: RowOrder;
   readonly times: TimeSurvey;
@@ -285,14 +301,15 @@ class Survey {
   #headers = 0;
   #firstWrongWidth: string | undefined;
 
-  constructor(path: string, layout: Layout, titles: Titles, options: ReadOptions, precision: Precision) {
+  constructor(path: string, layout: Layout, titles: Titles, options: ReadOptions, { precision, zone }: TimeContext) {
     const order = options.dates === undefined || options.dates === "spreadsheet" ? "dmy" : options.dates;
     this.#path = path;
     this.#layout = layout;
     this.#titles = titles;
     this.#options = options;
     this.#guess = { order, isOrderKnown: true, hasDates: false };
-    this.#reader = new TimeReader(this.#guess, options, precision);
+    this.#guessedZone = zone;
+    this.#reader = new TimeReader(this.#guess, { ...options, zone }, precision);
     this.#order = new RowOrder(precision);
     this.times = new TimeSurvey(options);
     this.values = new ValueSurvey(path, layout, titles, options);
@@ -317,7 +334,7 @@ class Survey {
     this.values.add(record);
     if (!this.#order.isAscending && this.#options.start === undefined && this.#options.year === undefined) return;
     const ticks = this.#reader.ticksOf(time);
-    this.#order.add(keyOf(fields, this.#titles), ticks instanceof Refusal ? undefined : ticks, line);
+    this.#order.add(keyOf(fields, this.#titles), ticks instanceof Refusal ? undefined : ticks, record);
   }
 
   check(say: (what: string) => void): void {
@@ -341,8 +358,10 @@ class Survey {
       );
   }
 
-  isAscendingIn({ order }: TimeForm): boolean {
-    return this.#order.isAscending && order === this.#guess.order;
+  /** The order of the rows is known only if the survey has guessed the right format and zone. */
+  orderIn({ order }: TimeForm, zone: string | undefined): Pick<Plan, "rows" | "isAscending" | "extents"> {
+    const isAscending = this.#order.isAscending && order === this.#guess.order && zone === this.#guessedZone;
+    return { rows: this.rows, isAscending, extents: this.#order.extents };
   }
 }
 

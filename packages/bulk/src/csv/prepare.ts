@@ -2,6 +2,7 @@ import { counted, databasePath, hasCode, plainNode, RingtideError } from "@ringt
 import type { ImportSession } from "../import-session.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
+import { type Footprint, footprintOf } from "./checks/footprint.ts";
 import { checkValues, markNotices, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
 import { marksOf, type PlannedColumn } from "./columns/planned-columns.ts";
 import { requirePolicy } from "./influx/database.ts";
@@ -9,6 +10,7 @@ import { influxPlanOf, typeNotices } from "./influx/plan.ts";
 import { InfluxRows } from "./influx/rows.ts";
 import { detectInfluxFile, type InfluxFile } from "./influx/table-rows.ts";
 import { Refusal } from "./options.ts";
+import { recordedOptions, withRecorded } from "./parsing/recorded-flags.ts";
 import { ambiguous, type TextFile, textOf, unreadable } from "./parsing/text-file.ts";
 import { type Plan, type PlanParts, planOf, REDO, textFileOf } from "./plan.ts";
 import type { RowSource } from "./row-source.ts";
@@ -21,6 +23,11 @@ const INFLUX_FLAG = "--database NAME instead of --into, which stores its measure
 export interface Prepared {
   readonly rows: RowSource;
   readonly repeats: Repeats;
+  readonly footprint: Footprint;
+  /** Its series are below the import's --into, which is not the device that rejected rows came from. */
+  readonly isMovable?: boolean;
+  /** Whether each row names its device. */
+  readonly namesDevices?: boolean;
   /** A message for each column that cannot be imported. */
   readonly skipped: readonly string[];
   readonly headerLine?: number | undefined;
@@ -31,9 +38,17 @@ export interface Prepared {
 }
 
 export async function prepare(path: string, session: ImportSession, parts: PlanParts): Promise<Prepared> {
-  const { options, say } = parts;
   const file = await textFileOf(path, parts);
   await parts.opened?.(file);
+  const recorded = await recordedOptions(file);
+  if (recorded === undefined) return await prepareFile(file, session, parts);
+  const prepared = await prepareFile(file, session, { ...parts, options: withRecorded(parts.options, recorded) });
+  return { ...prepared, isMovable: false };
+}
+
+async function prepareFile(file: TextFile, session: ImportSession, parts: PlanParts): Promise<Prepared> {
+  const { options, say } = parts;
+  const { path } = file;
   const influx = await detectInfluxFile(file, options);
   if (options.database !== undefined) {
     await requirePolicy(path, options.database, session);
@@ -103,7 +118,8 @@ async function prepareInflux(
       `${counted(repeats.conflicts, "row")} would overwrite the values of an earlier row with the same series and timestamp (first in line ${repeats.firstConflict.line}). ${advice}If another column is a tag, add it to --tag-column. To keep the last values, pass --duplicates last`,
     );
   }
-  return { rows, repeats, skipped: [], notices: () => typeNotices(plan) };
+  const footprint = await footprintOf(rows, repeats.extents);
+  return { rows, repeats, footprint, skipped: [], notices: () => typeNotices(plan) };
 }
 
 async function prepareOrdinary(file: TextFile, session: ImportSession, parts: PlanParts): Promise<Prepared> {
@@ -118,6 +134,9 @@ async function prepareOrdinary(file: TextFile, session: ImportSession, parts: Pl
   return {
     rows,
     repeats,
+    footprint: await footprintOf(rows, repeats.extents),
+    isMovable: plan.options.into !== undefined && plan.options.database === undefined,
+    namesDevices: plan.deviceColumns.length + plan.tagColumns.length > 0,
     skipped: plan.foreign,
     hasNullMarks,
     headerLine: plan.layout.titles.line || undefined,

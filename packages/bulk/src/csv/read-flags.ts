@@ -10,6 +10,12 @@ import { timePattern } from "./times/time-pattern.ts";
 export const READ_FLAGS = {
   preview: { type: "boolean", describe: "show the series, the time range and all warnings, and write nothing" },
   into: { type: "string", describe: "target device if headers are not paths; with a device column, their parent path" },
+  overwrite: { type: "boolean", describe: "replace stored points, and those of earlier files, with other values" },
+  devices: {
+    choices: ["shared", "separate"],
+    describe:
+      "whether files, sheets and entries share --into, or each gets a device below it (default: by their times)",
+  },
   database: { type: "string", describe: "DB or DB/POLICY: read InfluxDB's CSV, and store it as line protocol would" },
   measurement: { type: "string", describe: "with --database, the measurement of all rows" },
   "tag-column": { type: "string", describe: "columns that become tags in the path; may be repeated" },
@@ -38,8 +44,8 @@ export const READ_FLAGS = {
   "skip-column": { type: "string", describe: "a column to ignore; may be repeated" },
   header: { type: "string", describe: "all column names, separated by commas, for a file without a usable header" },
   "header-line": { type: "number", describe: "the number of the line that has the column names" },
-  sheet: { type: "string", describe: "the sheet of an .xlsx workbook (default: the first visible one)" },
-  entry: { type: "string", describe: "the file in a ZIP archive that has several" },
+  sheet: { type: "string", describe: "read only this sheet of a workbook" },
+  entry: { type: "string", describe: "read only this file of a ZIP archive" },
   "name-columns": { type: "boolean", describe: "generate names (column_3, NAME_2) for empty or duplicate headers" },
   decimal: { choices: ["point", "comma"], describe: "the decimal separator" },
   separator: { type: "string", describe: "the column separator: a character, 'tab' or 'space'" },
@@ -53,6 +59,8 @@ export const READ_NAMES = { "-tp": "timestamp-precision", "-typeInfer": "type-in
 const SEPARATORS = new Map(Object.entries({ tab: "\t", "\\t": "\t", space: " " }));
 const POINT_FLAGS = [
   "preview",
+  "overwrite",
+  "devices",
   "header-line",
   "database",
   "measurement",
@@ -139,6 +147,8 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
   const times = { unit, timeColumn, ...timeOptionsOf(flags) };
   return {
     preview: flags.preview === true || undefined,
+    overwrite: flags.overwrite === true || undefined,
+    devices: flags.devices,
     entry,
     sheet,
     into,

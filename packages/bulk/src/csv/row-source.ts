@@ -1,4 +1,5 @@
 import type { Precision } from "@ringtide/common";
+import type { Extents } from "./checks/extents.ts";
 import type { Rejected } from "./ingest/batch.ts";
 import type { Target } from "./ingest/targets.ts";
 import type { ReadOptions, Refusal } from "./options.ts";
@@ -13,6 +14,8 @@ export interface RowSource {
     readonly rows: number;
     /** The timestamps of each key strictly increase. */
     readonly isAscending: boolean;
+    /** Complete only if the timestamps increase. */
+    readonly extents: Extents;
   };
   readonly precision: Precision;
   /** The largest number of columns. */

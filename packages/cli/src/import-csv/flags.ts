@@ -15,7 +15,7 @@ const NAMES = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE | --database DB] FILE|DIR…
 
-Import CSV files, .xlsx workbooks and ZIP archives. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
+Import CSV files, .xlsx workbooks and ZIP archives. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. It also stops if it would replace stored points with other values. Files, sheets and entries with the same times get a device each, below --into. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
 const EPILOGUE = `Exit code: 0 if everything was imported, 1 if data was rejected or skipped or the import failed, 130 after Ctrl-C.
 The flags of IoTDB's scripts are also accepted: -f or -s for the path, -ft csv, -lpf, -tn.`;
 

@@ -23,11 +23,12 @@ function fieldsOf({ defaults, choices, preview }: ImportState): readonly Field[]
     const names = choices[flag] ?? [];
     return names.length < 2 ? [] : [{ flag, label, placeholder, options: names.map((name) => [name, name]) }];
   };
+  const only = preview?.tables?.length === 1 ? preview.tables[0] : undefined;
   return [
-    { flag: "into", label: "Device", placeholder: defaults.into },
+    { flag: "into", label: "Device", placeholder: only?.into ?? defaults.into },
     { flag: "zone", label: "Time zone of the file", placeholder: preview?.zone ?? DETECTED },
-    ...choice("entry", "File in the archive", "Choose one"),
-    ...choice("sheet", "Sheet", "The first visible one"),
+    ...choice("entry", "File in the archive", "All"),
+    ...choice("sheet", "Sheet", "All visible ones"),
     { flag: "header-line", label: "Header line", placeholder: String(preview?.headerLine ?? DETECTED) },
     { flag: "time-column", label: "Time columns" },
     {

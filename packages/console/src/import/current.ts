@@ -1,11 +1,12 @@
 /* The user's current file. The node does the work, so the page only starts steps and polls their state. */
 
 import type { ImportBeginning, ImportState } from "@ringtide/proto";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { asCallError, type CallError, call, send } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
 import { useConsole } from "../ui/context.ts";
 import { readStored, writeStored } from "../ui/storage.ts";
+import { asOneFile } from "./zip.ts";
 
 const RUNNING_POLL_MS = 300;
 const IDLE_POLL_MS = 10_000;
@@ -27,7 +28,7 @@ export interface Current {
   readonly pollError: CallError | undefined;
   /** The failure of the user's last action. */
   readonly error: CallError | undefined;
-  readonly choose: (file: File) => void;
+  readonly choose: (files: Promise<readonly File[]>) => void;
   readonly change: (name: "preview" | "run" | "stop", flags?: readonly string[]) => void;
   readonly close: () => void;
 }
@@ -42,6 +43,7 @@ export function useCurrent(): Current {
   const [remembered, setRemembered] = useState(() => readStored(key, isRemembered));
   const [state, setState] = useState<ImportState | undefined>(undefined);
   const [error, setError] = useState<CallError | undefined>(undefined);
+  const sending = useRef<AbortController | undefined>(undefined);
   const id = remembered?.id;
   const show = (next: ImportState | undefined): void => {
     const isUnfinished = next?.step === "import" && next.result === undefined;
@@ -70,14 +72,21 @@ export function useCurrent(): Current {
   const post = (name: string, body: object): Promise<ImportState> =>
     call(`import/${name}`, { body, timeoutMs: CHANGE_TIMEOUT_MS });
   const remove = async (): Promise<void> => {
+    sending.current?.abort();
     if (state !== undefined) await post("remove", { id });
     show(undefined);
   };
-  const upload = async (file: File): Promise<void> => {
+  const upload = async (files: readonly File[]): Promise<void> => {
     await remove();
+    const stop = new AbortController();
+    sending.current = stop;
+    const file = await asOneFile(files);
+    if (stop.signal.aborted) return;
     const begun = await post("begin", { name: file.name, sizeBytes: file.size, zone } satisfies ImportBeginning);
     show(begun);
-    await send(`console/import/upload?id=${begun.id}`, file);
+    await send(`console/import/upload?id=${begun.id}`, file, stop.signal).catch((thrown: unknown) => {
+      if (!stop.signal.aborted) throw thrown;
+    });
   };
   return {
     remembered,
@@ -85,8 +94,10 @@ export function useCurrent(): Current {
     isLoading: id !== undefined && state === undefined && (poll.data ?? poll.error) === undefined,
     pollError: poll.error,
     error,
-    choose: (file) => attempt(() => upload(file)),
-    change: (name, flags) => attempt(async () => show(await post(name, { id, flags }))),
+    choose: (files) => attempt(async () => upload(await files)),
+    // Nothing is left of a stopped upload.
+    change: (name, flags) =>
+      attempt(name === "stop" && state?.step === "upload" ? remove : async () => show(await post(name, { id, flags }))),
     close: () => attempt(remove),
   };
 }

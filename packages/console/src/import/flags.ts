@@ -1,7 +1,7 @@
 /* Corrections are the flags of `import-csv`, because the importer's messages name them. Each is `--name=value`. */
 
 const VALUE = String.raw`(?:'[^']*'(?:\\''[^']*')*|"[^"]*"|(?!--[a-z])[^\s,;'"]*[^\s,;'".])`;
-const FLAG = `(?:--name-columns|(?:--[a-z-]+|-tp) ${VALUE})`;
+const FLAG = `(?:--name-columns|--overwrite|(?:--[a-z-]+|-tp) ${VALUE})`;
 /** Advice that ends with its flags. `as in --zone Europe/Berlin` is only an example. */
 const ADVICE = new RegExp(
   String.raw`(?<=(?:pass|pass one of|confirm that with|import (?:again )?with|specify the offset:| or|,) )${FLAG}(?: ${FLAG})*(?=$|[.,]| or | and \d)|--name-columns(?= stores)`,

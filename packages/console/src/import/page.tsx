@@ -8,7 +8,7 @@ import { Card, Empty, ErrorNotice, Loading, Notice } from "../ui/parts.tsx";
 import { Corrections, type Draft, draftOf, flagsOfDraft } from "./corrections.tsx";
 import { type Current, useCurrent } from "./current.ts";
 import { adviceIn, flagsOf } from "./flags.ts";
-import { LinesCard, plotLink, SeriesCard } from "./preview.tsx";
+import { LinesCard, SeriesCard, StoredPlot, TablesCard } from "./preview.tsx";
 import { Status, storedText } from "./status.tsx";
 
 export function ImportPage(): JSX.Element {
@@ -16,14 +16,10 @@ export function ImportPage(): JSX.Element {
   const current = useCurrent();
   const { state, remembered, isLoading, pollError, error } = current;
   const [refusal, setRefusal] = useState<string | undefined>(undefined);
-  const take = ([file, ...others]: readonly File[]): void => {
+  const take = (files: Promise<readonly File[]>): void => {
     const isImporting = state?.step === "import" && state.isRunning;
-    if (isImporting) setRefusal("An import is running. Wait for it, or stop it, and then drop the next file.");
-    else if (others.length > 0) setRefusal("Drop one file at a time.");
-    else if (file !== undefined) {
-      setRefusal(undefined);
-      current.choose(file);
-    }
+    setRefusal(isImporting ? "An import is running. Wait for it, or stop it, and then drop the next file." : undefined);
+    if (!isImporting) current.choose(files);
   };
   useDroppedFiles(take, !isLoading);
   if (isLoading) return <Loading />;
@@ -51,34 +47,34 @@ export function ImportPage(): JSX.Element {
   );
 }
 
-function Chooser({ onFiles }: { readonly onFiles: (files: readonly File[]) => void }): JSX.Element {
-  const input = useRef<HTMLInputElement>(null);
+function Chooser({ onFiles }: { readonly onFiles: Current["choose"] }): JSX.Element {
+  const files = useRef<HTMLInputElement>(null);
+  const directory = useRef<HTMLInputElement>(null);
   const onChange = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }): void => {
-    onFiles([...(currentTarget.files ?? [])]);
+    onFiles(Promise.resolve([...(currentTarget.files ?? [])]));
     // Otherwise the same file could not be chosen again.
     currentTarget.value = "";
   };
   return (
     <div class="card import-drop">
       <Empty icon="import" title="Drop a file here">
-        <p>A CSV file, an .xlsx workbook or a ZIP archive, up to 2 GiB. You see a preview before anything is stored.</p>
-        <button type="button" class="button primary" onClick={() => input.current?.click()}>
-          Choose a file
-        </button>
-        <input ref={input} type="file" hidden onChange={onChange} />
+        <p>
+          CSV files, .xlsx workbooks, a ZIP archive or a directory, up to 2 GiB. You see a preview before anything is
+          stored.
+        </p>
+        <div class="row">
+          <button type="button" class="button primary" onClick={() => files.current?.click()}>
+            Choose a file
+          </button>
+          <button type="button" class="button" onClick={() => directory.current?.click()}>
+            Choose a directory
+          </button>
+        </div>
+        <input ref={files} type="file" multiple hidden onChange={onChange} />
+        <input ref={directory} type="file" {...{ webkitdirectory: true }} hidden onChange={onChange} />
       </Empty>
     </div>
   );
-}
-
-/** Opens the plot when an import ends while the user watches, unless the page has something new to say. */
-function usePlotWhenDone({ step, isRunning, result, preview, notices }: ImportState): void {
-  const wasImporting = useRef(false);
-  useEffect(() => {
-    const isPlain = result?.isWhole === true && result.stored > 0 && notices.length <= (preview?.noticeCount ?? 0);
-    if (wasImporting.current && !isRunning && isPlain && preview !== undefined) location.hash = plotLink(preview);
-    wasImporting.current = step === "import" && isRunning;
-  }, [step, isRunning]);
 }
 
 function FileView({ state, current }: { readonly state: ImportState; readonly current: Current }): JSX.Element {
@@ -90,7 +86,6 @@ function FileView({ state, current }: { readonly state: ImportState; readonly cu
   const isImporting = step === "import" && isRunning;
   const mayCorrect = step !== "upload" && !isImporting && !written?.rows;
   useEffect(() => setTyped(undefined), [JSON.stringify(state.flags)]);
-  usePlotWhenDone(state);
   const apply = (next: Draft): void => {
     const flags = flagsOfDraft(next);
     setTyped(draftOf(state, flags));
@@ -129,6 +124,8 @@ function FileView({ state, current }: { readonly state: ImportState; readonly cu
             </Notice>
           )}
         </Card>
+        {preview !== undefined && Boolean(written?.rows) && !isRunning && <StoredPlot preview={preview} />}
+        <TablesCard state={state} />
         {preview !== undefined && preview.series.length > 0 && <SeriesCard preview={preview} />}
         {lines.length > 0 && <LinesCard state={state} />}
       </div>

@@ -1,6 +1,6 @@
 /* Says where the file's import stands, and offers the next step. */
 
-import type { ImportState } from "@ringtide/proto";
+import type { ImportPreview, ImportState } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { asCallError, type CallError, send } from "../api/calls.ts";
@@ -8,7 +8,7 @@ import { counted, countText } from "../ui/format.ts";
 import { Icon } from "../ui/icon.tsx";
 import { ErrorNotice, Notice, Progress } from "../ui/parts.tsx";
 import type { Current } from "./current.ts";
-import { otherRowsText, plotLink } from "./preview.tsx";
+import { otherRowsText, plotLink, tableName } from "./preview.tsx";
 
 /** How long the browser may take to start saving a download. */
 const DOWNLOAD_MS = 60_000;
@@ -16,13 +16,22 @@ const DOWNLOAD_MS = 60_000;
 export function storedText(written: ImportState["written"], isExact: boolean): string {
   if (written === undefined || written.line === 0)
     return isExact ? "Nothing was stored." : "No row is known to be stored, but the first ones may be.";
-  const rows = `${counted(written.rows, "row")} stored, up to line ${countText(written.line)}.`;
+  const table = written.table === undefined ? "" : ` of ${written.table}`;
+  const rows = `${counted(written.rows, "row")} stored, up to line ${countText(written.line)}${table}.`;
   return `${rows} ${isExact ? "No later row is stored." : "Some later rows may be stored too."}`;
 }
 
 /** Turns `2026-04-03T10:00:00.000Z` into `2026-04-03 10:00:00 UTC`. */
 function dateText(iso: string): string {
   return iso.replace(/T(.*?)(?:\.0+)?([Z+-].*)/, " $1 $2").replace(/Z$/, "UTC");
+}
+
+/** Says where the rows go, such as ` from 2026-04-03 10:00:00 UTC to … into root.plant.hall`. */
+function placeText({ tables = [], range }: ImportPreview): string {
+  const [device, ...others] = new Set(tables.flatMap(({ into }) => into ?? []));
+  const devices = others.length === 0 ? device : counted(others.length + 1, "device");
+  const period = range === undefined ? "" : ` from ${range.dates.map(dateText).join(" to ")}`;
+  return period + (devices === undefined ? "" : ` into ${devices}`);
 }
 
 interface StatusProps {
@@ -46,15 +55,27 @@ function Running({ state: { step, progress, written }, change }: StatusProps): J
   );
 }
 
-function RejectedRows({ state: { id, name, written } }: { readonly state: ImportState }): JSX.Element | null {
+interface RejectedRowsProps {
+  readonly state: ImportState;
+  /** The index of the table. */
+  readonly table: number;
+  readonly rows: number;
+}
+
+function RejectedRows({ state, table, rows }: RejectedRowsProps): JSX.Element | null {
+  const { id, preview } = state;
+  const name = preview?.tables?.[table]?.name ?? state.name;
   const [error, setError] = useState<CallError | undefined>(undefined);
   const save = async (): Promise<void> => {
-    const blob = await (await send(`console/import/rejected?id=${id}`, undefined)).blob();
+    const blob = await (await send(`console/import/rejected?id=${id}&table=${table}`, undefined)).blob();
     const url = URL.createObjectURL(blob);
-    Object.assign(document.createElement("a"), { href: url, download: `${name}.failed.csv` }).click();
+    Object.assign(document.createElement("a"), {
+      href: url,
+      download: `${name.replaceAll("/", ".")}.failed.csv`,
+    }).click();
     setTimeout(() => URL.revokeObjectURL(url), DOWNLOAD_MS);
   };
-  if (!written?.rejected) return null;
+  if (rows === 0) return null;
   return (
     <>
       <button
@@ -62,7 +83,8 @@ function RejectedRows({ state: { id, name, written } }: { readonly state: Import
         class="button"
         onClick={() => void save().catch((thrown: unknown) => setError(asCallError(thrown)))}
       >
-        <Icon name="download" /> Download {counted(written.rejected, "rejected row")}
+        <Icon name="download" /> Download {counted(rows, "rejected row")}
+        {name !== state.name && ` of ${tableName(state, name)}`}
       </button>
       {error !== undefined && <ErrorNotice error={error} />}
     </>
@@ -89,8 +111,7 @@ export function Status(props: StatusProps): JSX.Element | null {
       <>
         <p role="status">
           Ready to import <strong>{counted(preview.stored, "row")}</strong>
-          {preview.range && ` from ${preview.range.dates.map(dateText).join(" to ")}`}. {otherRowsText(preview)} Nothing
-          is stored yet.
+          {placeText(preview)}. {otherRowsText(preview)} Nothing is stored yet.
         </p>
         <div class="row">
           {start("Import")}
@@ -103,16 +124,18 @@ export function Status(props: StatusProps): JSX.Element | null {
       <Notice tone={result?.isWhole === true ? "good" : "warning"} role="alert">
         {result === undefined
           ? `The import has stopped. ${storedText(written, !state.mayHaveWrittenMore)}`
-          : `Imported ${counted(result.stored, "row")}. ${otherRowsText(result)}`}
+          : `Imported ${counted(result.stored, "row")}${placeText(preview)}. ${otherRowsText(result)}`}
       </Notice>
       <div class="row">
         {result === undefined && start("Continue")}
         {Boolean(written?.rows) && (
           <a class={result === undefined ? "button" : "button primary"} href={plotLink(preview)}>
-            <Icon name="explorer" /> Show the plot
+            <Icon name="explorer" /> Open in Explorer
           </a>
         )}
-        <RejectedRows state={state} />
+        {(written?.tables ?? [written]).map((counts, table) => (
+          <RejectedRows key={table} state={state} table={table} rows={counts?.rejected ?? 0} />
+        ))}
       </div>
     </>
   );

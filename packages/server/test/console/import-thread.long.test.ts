@@ -29,13 +29,13 @@ function start(step: Job["step"], text: string, answer: () => Promise<ClusterRes
     flags: [],
     defaults: { into: "root.a.d", zone: "UTC" },
     cluster: { precision: "ms", maxWriteBytes: MIB },
-    first: undefined,
+    places: new Map(),
   };
   writeFileSync(job.storedAt, text);
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler, scheduler.owner("test"));
   const thread = new ImportThread(job, { clock, heapLimitBytes: 256 * MIB, answer, onReport: () => {} });
-  return { thread, scheduler, rejectsPath: job.rejectsPath };
+  return { thread, scheduler, rejectsPath: `${job.rejectsPath}0` };
 }
 
 it("ends a preview after 30 minutes", async () => {

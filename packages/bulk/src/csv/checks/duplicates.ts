@@ -4,6 +4,7 @@ import type { Target } from "../ingest/targets.ts";
 import { ownText, Refusal } from "../options.ts";
 import type { CsvRecord } from "../parsing/records.ts";
 import type { RowSource } from "../row-source.ts";
+import { Extents } from "./extents.ts";
 
 /*
  * Finds rows with the same timestamp and series as an earlier row. One pass collects an id per row, and a second
@@ -25,9 +26,39 @@ export interface Repeats {
   firstConflict: CsvRecord | undefined;
   /** A sample of groups of rows that share a timestamp. */
   readonly sample: string[][][];
+  /** The values for which a later row has a value too. */
+  readonly superseded: CellSet;
+  /** The time ranges of all rows. In an unsorted file, only this search reads them. */
+  readonly extents: Extents;
 }
 
-function hashOf(text: string, seed: number): number {
+/** A bit for each cell of a table. */
+class CellSet {
+  readonly #width: number;
+  #bits = new Uint8Array(0);
+
+  constructor(width: number) {
+    this.#width = width;
+  }
+
+  add(line: number, column: number): void {
+    const cell = line * this.#width + column;
+    const at = Math.floor(cell / 8);
+    if (at >= this.#bits.length) {
+      const larger = new Uint8Array(2 * at + 1);
+      larger.set(this.#bits);
+      this.#bits = larger;
+    }
+    this.#bits[at] = (this.#bits[at] as number) | (1 << (cell % 8));
+  }
+
+  has(line: number, column: number): boolean {
+    const cell = line * this.#width + column;
+    return ((this.#bits[Math.floor(cell / 8)] ?? 0) & (1 << (cell % 8))) !== 0;
+  }
+}
+
+export function hashOf(text: string, seed: number): number {
   let hash = seed;
   for (let i = 0; i < text.length; i++) {
     hash = Math.imul(hash ^ text.charCodeAt(i), 0x5bd1e995);
@@ -43,13 +74,21 @@ function idOf(key: string, ticks: bigint): bigint {
 }
 
 export async function repeatsOf(rows: RowSource, passed: (bytes: number) => void): Promise<Repeats> {
-  const repeats: Repeats = { rows: 0, conflicts: 0, atClockChanges: 0, firstConflict: undefined, sample: [] };
   const { plan } = rows;
+  const repeats: Repeats = {
+    rows: 0,
+    conflicts: 0,
+    atClockChanges: 0,
+    firstConflict: undefined,
+    sample: [],
+    superseded: new CellSet(rows.width),
+    extents: plan.isAscending ? plan.extents : new Extents(),
+  };
   if (plan.isAscending) return repeats;
   const parts = Math.ceil(plan.rows / MAX_IDS);
   const idsAtOnce = Math.ceil(MAX_CELLS / rows.width);
   for (let part = 0; part < parts; part++) {
-    const ids = await repeatedIds(rows, part, parts, passed);
+    const ids = await repeatedIds(rows, part, parts, repeats.extents, passed);
     for (let from = 0; from < ids.length; from += idsAtOnce)
       await new Comparison(rows, ids.subarray(from, from + idsAtOnce), repeats).run(passed);
   }
@@ -57,14 +96,22 @@ export async function repeatsOf(rows: RowSource, passed: (bytes: number) => void
 }
 
 /** Returns the ids in this partition that occur more than once, in ascending order. */
-async function repeatedIds(rows: RowSource, part: number, parts: number, passed: (bytes: number) => void) {
+async function repeatedIds(
+  rows: RowSource,
+  part: number,
+  parts: number,
+  extents: Extents,
+  passed: (bytes: number) => void,
+) {
   let ids = new BigUint64Array(1024);
   let count = 0;
   for await (const records of rows.read(passed))
     for (const record of records) {
       const time = rows.timeOf(record);
       if (time instanceof Refusal) continue;
-      const id = idOf(rows.keyOf(record), time);
+      const key = rows.keyOf(record);
+      if (part === 0) extents.add(key, time, record);
+      const id = idOf(key, time);
       // Timestamps are multiples of round numbers, so reduce them modulo a prime first.
       if (parts > 1 && Number(id % 1_000_003n) % parts !== part) continue;
       if (count === ids.length) {
@@ -95,6 +142,8 @@ class Comparison {
   readonly #width: number;
   /** The hash of the latest value for each id and column, or 0 if there is none. */
   readonly #cells: Uint32Array;
+  /** The line of that value. */
+  readonly #lines: Uint32Array;
   readonly #isSeen: Uint8Array;
   readonly #sampled = new Map<number, string[][]>();
   #sampledFields = 0;
@@ -105,6 +154,7 @@ class Comparison {
     this.#repeats = repeats;
     this.#width = rows.width;
     this.#cells = new Uint32Array(ids.length * this.#width);
+    this.#lines = new Uint32Array(this.#cells.length);
     this.#isSeen = new Uint8Array(ids.length);
   }
 
@@ -131,7 +181,9 @@ class Comparison {
       const cell = index * this.#width + at;
       const hash = hashOf(String(value), 0x811c9dc5) || 1;
       isConflict ||= this.#cells[cell] !== 0 && this.#cells[cell] !== hash;
+      if (this.#cells[cell] !== 0) repeats.superseded.add(this.#lines[cell] as number, at);
       this.#cells[cell] = hash;
+      this.#lines[cell] = record.line;
     }
     if (this.#isSeen[index] === 1) repeats.rows++;
     this.#isSeen[index] = 1;

@@ -1,17 +1,18 @@
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { ownText } from "../options.ts";
+import type { CsvRecord } from "../parsing/records.ts";
 import { DAY_MS } from "../times/dates.ts";
 import { RepeatedHour } from "../times/time-reader.ts";
+import { Extents, MAX_KEYS } from "./extents.ts";
 
 /* Draws conclusions from the order of the rows. A key identifies a row's device and measurement. */
 
-const MAX_KEYS = 100_000;
 const MAX_PAIRS = 1_000_000;
 
 /** Checks whether the timestamps of each key strictly increase. */
 export class RowOrder {
-  readonly #last = new Map<string, bigint>();
   readonly #halfDay: bigint;
+  readonly extents = new Extents();
   /** False if the timestamps do not strictly increase, or if their order is unknown. */
   isAscending = true;
   /** The first line at which the time jumps back by more than 12 hours. */
@@ -21,17 +22,12 @@ export class RowOrder {
     this.#halfDay = BigInt(DAY_MS / 2) * TICKS_PER_MS[precision];
   }
 
-  add(key: string, ticks: bigint | undefined, line: number): void {
-    const last = this.#last.get(key);
-    if (ticks === undefined || (last === undefined && this.#last.size === MAX_KEYS)) {
-      this.isAscending = false;
-      return;
-    }
-    if (last !== undefined && ticks <= last) {
-      this.isAscending = false;
-      if (last - ticks > this.#halfDay) this.wrapLine ??= line;
-    }
-    this.#last.set(last === undefined ? ownText(key) : key, ticks);
+  add(key: string, ticks: bigint | undefined, record: CsvRecord): void {
+    const last = ticks === undefined ? undefined : this.extents.add(key, ticks, record);
+    if (ticks === undefined || !this.extents.hasAllKeys) this.isAscending = false;
+    if (ticks === undefined || last === undefined || ticks > last) return;
+    this.isAscending = false;
+    if (last - ticks > this.#halfDay) this.wrapLine ??= record.line;
   }
 }
 

@@ -1,10 +1,10 @@
 import { closeSync, openSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { counted, listed, RingtideError } from "@ringtide/common";
-import { retrySync, shellQuoted } from "@ringtide/common/node";
+import { retrySync } from "@ringtide/common/node";
 import { type Entry, fromFdPromise, type ZipFile } from "yauzl";
 import { shown } from "../options.ts";
-import { ambiguous, unreadable } from "../parsing/text-file.ts";
+import { unreadable } from "../parsing/text-file.ts";
 import type { Unpacking } from "./unpacked-file.ts";
 
 const MAX_ENTRIES = 10_000;
@@ -56,17 +56,16 @@ export class Archive {
     return names.length === 1 ? names : names.filter((name) => TABLE_NAME.test(name));
   }
 
-  /** Returns the entry with the given name, or else the only table. */
+  /** The names of the other files. */
+  get others(): readonly string[] {
+    const tables = new Set(this.tables);
+    return this.#files.map(({ fileName }) => fileName).filter((name) => !tables.has(name));
+  }
+
+  /** Returns the entry with the given name, or else the first table. */
   choose(given: string | undefined): Entry {
     const { path, say } = this.#unpacking;
     const tables = this.tables;
-    if (given === undefined && tables.length > 1) {
-      const flags = tables.map((name) => `--entry ${shellQuoted(name)}`);
-      throw ambiguous(
-        path,
-        `the archive has ${tables.length} tables: pass one of ${listed(flags, MAX_NAMED)}, or unpack it and import the directory`,
-      );
-    }
     const entry = this.#files.find(({ fileName }) => fileName === (given ?? tables[0]));
     const others = this.#files.filter((one) => one !== entry).map(({ fileName }) => shown(fileName));
     if (entry === undefined) {

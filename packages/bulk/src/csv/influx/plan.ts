@@ -1,6 +1,7 @@
 import { listed, type Precision } from "@ringtide/common";
 import { shellQuoted } from "@ringtide/common/node";
 import type { SeriesTypeName } from "@ringtide/tsfile";
+import type { Extents } from "../checks/extents.ts";
 import { RowOrder } from "../checks/row-order.ts";
 import { plainNumber } from "../columns/numbers.ts";
 import { REJECTS_SUFFIX } from "../ingest/rejected-rows.ts";
@@ -32,6 +33,7 @@ export interface InfluxPlan extends InfluxFile {
   readonly rows: number;
   readonly width: number;
   readonly isAscending: boolean;
+  readonly extents: Extents;
   /** Keyed by `fieldKey`. */
   readonly fields: ReadonlyMap<string, Field>;
 }
@@ -87,7 +89,7 @@ export async function influxPlanOf(
         continue;
       }
       rows++;
-      order.add(row.key, time, row.line);
+      order.add(row.key, time, row);
       addValues(fields, row, options);
       if (fields.size > MAX_COLUMNS)
         throw unreadable(path, `the file has more than ${MAX_COLUMNS.toLocaleString("en-US")} fields: split it`);
@@ -101,7 +103,7 @@ export async function influxPlanOf(
     path,
     [...fields.values()].filter(({ name, isDeclared }) => !isDeclared && givenType(options, name) === undefined),
   );
-  return { ...source, options, rows, width, isAscending: order.isAscending, fields };
+  return { ...source, options, rows, width, isAscending: order.isAscending, extents: order.extents, fields };
 }
 
 function addValues(fields: Map<string, Field>, row: TableRow, options: ReadOptions): void {

@@ -7,6 +7,7 @@ import { plainReason } from "../ingest/rejected-rows.ts";
 import { SeriesTypes } from "../ingest/series-types.ts";
 import { QUERIES_AT_ONCE, type Target } from "../ingest/targets.ts";
 import { ownText, Refusal, shown } from "../options.ts";
+import { withApostrophes } from "../parsing/apostrophes.ts";
 import type { RowSource } from "../row-source.ts";
 import { TimeReader } from "../times/time-reader.ts";
 import { fieldNameOf, type InfluxPlan, measurementOf, newTypeOf } from "./plan.ts";
@@ -53,7 +54,7 @@ export class InfluxRows implements RowSource {
       const heading = table.id === rows[i - 1]?.record.table.id ? "" : `${table.heading}\n`;
       return `${heading}# line ${line}: ${plainReason(reason)}\n${text}\n`;
     });
-    return lines.join("");
+    return withApostrophes(lines.join(""), this.plan.dialect.separator);
   }
 }
 

@@ -1,4 +1,5 @@
 import { createDisk } from "@ringtide/common/node";
+import { withApostrophes } from "../parsing/apostrophes.ts";
 import { hasReasons, type Layout } from "../parsing/layout.ts";
 import { reasonTitle } from "../parsing/reason-header.ts";
 import type { Plan } from "../plan.ts";
@@ -30,14 +31,14 @@ export function plainReason(reason: string): string {
   return reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
 }
 
-/** Adds a reason column. Rows are copied verbatim, so that the corrected file parses like the original. */
+/** Adds a reason column. Rows keep their form, so that the corrected file parses like the original. */
 export function withReasons({ layout, decided }: Plan, rows: readonly Rejected[], hasHeader: boolean): string {
   const { separator } = layout.dialect;
   const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
   const line = (first: string, text: string) => `${field(first)}${separator}${withoutReason(text, layout)}\n`;
   const lines = rows.map(({ record, reason }) => line(`line ${record.line}: ${plainReason(reason)}`, record.text));
   if (hasHeader) lines.unshift(line(reasonTitle(decided), layout.titles.text));
-  return lines.join("");
+  return withApostrophes(lines.join(""), separator);
 }
 
 /** A row that is rejected again keeps only its new reason. */

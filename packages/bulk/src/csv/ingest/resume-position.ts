@@ -19,6 +19,8 @@ export interface Place {
   readonly expired: number;
   /** The first run read marks such as `-` as null, because their series did not exist yet. */
   readonly hasNullMarks?: true;
+  /** The device that the table got below that of the import. */
+  readonly movedTo?: string | undefined;
 }
 
 export const START: Place = { line: 0, rows: 0, rejected: 0, rejectedBytes: 0, empty: 0, shortened: 0, expired: 0 };
@@ -29,13 +31,21 @@ export function storedText({ line, rows, rejected, empty }: Place): string {
   return `Stored so far: ${counted(rows - rejected - empty, "row")}, up to line ${line}, and possibly some later ones`;
 }
 
+export interface Resumption {
+  readonly resumeFile: ResumeFile<Place>;
+  /** Undefined if the import starts from scratch. */
+  readonly saved: Place | undefined;
+  /** If there is a resume file, says whether an import that starts at this position uses it. */
+  readonly sayStart: (first: Place) => void;
+}
+
 /** Opens the resume file of an import, and finds the position to start from. */
 export async function resumeImport(
   parts: ResumeOptions,
   file: Pick<TextFile, "path" | "signal">,
   options: ReadOptions,
   rejectsPath: string,
-) {
+): Promise<Resumption> {
   const { disk, path, session, say } = parts;
   const { size, mtimeMs } = await stat(file.path);
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
@@ -45,7 +55,7 @@ export async function resumeImport(
     .digest("hex");
   const resumeFile = new ResumeFile<Place>(parts, fingerprint, "-fd");
   const saved = await resumeFile.read();
-  if (saved === undefined) return { resumeFile, first: START };
+  if (saved === undefined) return { resumeFile, saved: undefined, sayStart: () => {} };
   // Resume files of release 0.3.0 have fewer counters.
   const place = { ...START, ...saved.position };
   let reason: string | undefined;
@@ -53,7 +63,9 @@ export async function resumeImport(
   else if (saved.deletedGroup !== undefined) reason = `${saved.deletedGroup} has been deleted`;
   else if (((await disk.stat(rejectsPath))?.sizeBytes ?? 0) < place.rejectedBytes)
     reason = `${rejectsPath} is missing rows`;
-  if (reason === undefined) say(`resuming after line ${place.line}; to start from scratch, remove ${path}`);
-  else say(`ignoring ${path} because ${reason}: importing from scratch`);
-  return { resumeFile, first: reason === undefined ? place : START };
+  const sayStart = ({ line }: Place): void =>
+    line > 0
+      ? say(`resuming after line ${line}; to start from scratch, remove ${path}`)
+      : say(`ignoring ${path} because ${reason ?? "the table has another device"}: importing from scratch`);
+  return { resumeFile, saved: reason === undefined ? place : undefined, sayStart };
 }

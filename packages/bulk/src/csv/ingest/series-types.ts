@@ -84,7 +84,7 @@ export class SeriesTypes {
   }
 }
 
-function backQuoted(name: string): string {
+export function backQuoted(name: string): string {
   return `\`${name.replaceAll("`", "``")}\``;
 }
 

@@ -1,3 +1,4 @@
+import { RingtideError } from "@ringtide/common";
 import { shellQuoted } from "@ringtide/common/node";
 import { isUnit, plainNumber } from "../columns/numbers.ts";
 import { type ReadOptions, shown } from "../options.ts";
@@ -102,19 +103,22 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
   let best: Candidate | undefined;
   let first: CsvRecord | undefined;
   let data: CsvRecord | undefined;
+  let hasTimes = false;
   for (const separator of options.separator === undefined ? [...SEPARATORS, " "] : [options.separator]) {
     // Most files contain spaces, so try them as the separator only if nothing else works.
     if (separator === " " && (best?.score ?? 0) >= 1) break;
     const dialect: Dialect = { separator, newline, quotes: options.quotes ?? "doubled" };
     const sample = await sampleOf(file, dialect, options.headerLine);
     first ??= sample.find(({ line }) => line === options.headerLine) ?? sample[0];
+    // The cover of a report may have a date or two.
+    hasTimes ||= sample.filter((record) => record.fields.length > 1 && hasData(record) && hasTime(record)).length > 2;
     const row = sample.find((record) => record.fields.length > 1 && hasData(record));
     if (row !== undefined && (data === undefined || (!hasDate(data) && hasDate(row) && separator !== " "))) data = row;
     for (const candidate of candidatesIn(sample, dialect, options))
       if (best === undefined || candidate.score > best.score) best = candidate;
   }
   if (best !== undefined) return best.layout;
-  if (first === undefined) throw unreadable(file.path, "the file is empty");
+  if (first === undefined) throw noTimes(file.path, "the file is empty");
   if (options.headerLine !== undefined && first.line !== options.headerLine)
     throw unreadable(file.path, `--header-line: line ${options.headerLine} is empty, or no row starts there`);
   const wanted =
@@ -123,10 +127,15 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
       : options.timeColumn === undefined
         ? "a time column"
         : shown(options.timeColumn);
-  throw unreadable(
+  throw (hasTimes ? unreadable : noTimes)(
     file.path,
     `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify its line with --header-line, the time column with --time-column, and the column separator with --separator. For a list of devices and their tags, use --tags`,
   );
+}
+
+/** The error for a text such as a cover sheet, which an import skips if the file has other tables. */
+function noTimes(path: string, what: string): RingtideError {
+  return new RingtideError("CSV_UNREADABLE", `${path}: ${what}`, { details: { hasNoTimes: true } });
 }
 
 export async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
@@ -167,6 +176,8 @@ export const trimmed = ({ fields }: CsvRecord) => fields.map((field) => field.tr
 export const filledIn = ({ fields }: CsvRecord) => fields.filter((field) => field.trim() !== "").length;
 const isNumber = (text = "") => (plainNumber(text, "point") ?? plainNumber(text, "comma")) !== undefined;
 const hasDate = ({ fields }: CsvRecord) => fields.slice(0, 1000).some(isDate);
+const hasTime = (record: CsvRecord) =>
+  hasDate(record) || trimmed(record).some((text) => /^\d{9}/.test(text) || isClock(text));
 
 function* candidatesIn(sample: readonly CsvRecord[], dialect: Dialect, options: ReadOptions): Generator<Candidate> {
   const { timeColumn } = options;

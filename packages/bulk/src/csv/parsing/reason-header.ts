@@ -4,7 +4,7 @@ import type { Roles } from "../times/time-columns.ts";
 
 /*
  * The first column header of a rejected-rows file, such as `reason (dates dmy)`, records the formats detected in the
- * original file. Do not change its syntax: an import reads the files that any release wrote.
+ * original file, and its flags. Do not change its syntax: an import reads the files that any release wrote.
  */
 
 export interface Decided {
@@ -14,14 +14,23 @@ export interface Decided {
   readonly zone: string | undefined;
   /** The indexes of the time columns, where the reason column is 0. */
   readonly roles: Roles | undefined;
+  /** The result of `flagsToRecord`. */
+  readonly flags?: string | undefined;
 }
 
-const TITLE = /^reason(?: \(dates (\w+)\))?( \(decimal comma\))?(?: \(zone (\S+)\))?(?: \(time ([\w= ]+)\))?$/;
+const TITLE =
+  /^reason(?: \(dates (\w+)\))?( \(decimal comma\))?(?: \(zone (\S+)\))?(?: \(time ([\w= ]+)\))?(?: \(flags [^)]*\))?$/;
+const FLAGS = /^"?reason(?: \([^)]*\))* \(flags ([^)]*)\)/;
 
-export function reasonTitle({ dates, decimal, zone, roles = {} }: Decided): string {
+export function reasonTitle({ dates, decimal, zone, roles = {}, flags }: Decided): string {
   const time = Object.entries(roles).flatMap(([role, at]) => (at === undefined ? [] : [`${role}=${at}`]));
-  const facts = Object.entries({ dates, decimal, zone, time: time.join(" ") || undefined });
+  const facts = Object.entries({ dates, decimal, zone, time: time.join(" ") || undefined, flags });
   return `reason${facts.map(([name, value]) => (value === undefined ? "" : ` (${name} ${value})`)).join("")}`;
+}
+
+/** `start` is the start of a file, whose dialect is not known yet. */
+export function recordedFlagsIn(start: string): string | undefined {
+  return FLAGS.exec(start)?.[1];
 }
 
 /** Returns undefined unless this is the header of a rejected-rows file. */

@@ -1,3 +1,4 @@
+import { withoutApostrophes } from "./apostrophes.ts";
 import { type TextFile, textOf, unreadable } from "./text-file.ts";
 
 /** `doubled` is RFC 4180. `backslash` is IoTDB's tool, which writes `\,` `\"` `\n` `\\` and may leave quotes bare. */
@@ -42,7 +43,7 @@ export async function* recordsOf(
   const splitter = new Splitter(dialect);
   let rest = "";
   let triedLength = 0;
-  for await (const piece of textOf(file, passed)) {
+  for await (const piece of withoutApostrophes(textOf(file, passed))) {
     rest += piece;
     // Wait until a long record has doubled in size, instead of reparsing it for every piece.
     if (rest.length < 2 * triedLength) continue;

@@ -44,7 +44,7 @@ async function execute(
   const { sessions } = host.serving();
   sessions.requireCurrent(principal);
   const session = sessions.requestSession({ session: 0, principal, zone: "UTC" });
-  const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: undefined, signal };
+  const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong", signal } as const;
   const result = await sessions.execute(session, request);
   if (result.kind !== "rows") return {};
   const shape = shapeOf(result);
@@ -59,7 +59,7 @@ async function execute(
     for (let row = 0; row < batch.rows; row++) rows.push(shownRow(shape, batch, row, String));
     await pacer.pace();
   }
-  return { columns: shape.columns, rows };
+  return { ...shape, rows };
 }
 
 async function insert(host: EndpointHost, principal: Principal, sent: readonly SentBlock[]): Promise<ClusterResult> {

@@ -15,7 +15,7 @@ const PART_BYTES = 256 * 1024;
 export type UploadAction =
   | { readonly kind: "state" | "run" | "stop" | "remove" }
   | { readonly kind: "preview"; readonly flags: readonly string[] }
-  | { readonly kind: "rejected"; readonly offset: number };
+  | { readonly kind: "rejected"; readonly offset: number; readonly table?: number };
 
 interface UploadRequest {
   readonly principal: Principal;
@@ -68,9 +68,9 @@ export function missingUpload(): never {
   throw new RingtideError("REQUEST_INVALID", "the node no longer has this file: choose it again");
 }
 
-export async function* rejectedRows(upload: HeldUpload): AsyncGenerator<Uint8Array> {
+export async function* rejectedRows(upload: HeldUpload, table: number): AsyncGenerator<Uint8Array> {
   for (let offset = 0; ; ) {
-    const { part = "" } = (await upload.act({ kind: "rejected", offset })) ?? missingUpload();
+    const { part = "" } = (await upload.act({ kind: "rejected", offset, table })) ?? missingUpload();
     const bytes = Buffer.from(part, "base64");
     if (bytes.length === 0) return;
     offset += bytes.length;
@@ -98,7 +98,7 @@ async function actHere(uploads: Uploads, { principal, id, action }: UploadReques
       await uploads.remove(upload);
       break;
     case "rejected":
-      return { state: upload.state, part: await readPart(upload.rejectsPath, action.offset) };
+      return { state: upload.state, part: await readPart(upload.rejectsPathOf(action.table ?? 0), action.offset) };
   }
   return { state: upload.state };
 }

@@ -9,13 +9,14 @@ export interface Job {
   readonly step: "preview" | "import";
   readonly name: string;
   readonly storedAt: string;
+  /** Each table's rejected rows go to this path plus its index. */
   readonly rejectsPath: string;
   readonly scratch: { readonly directory: string; readonly maxBytes: number };
   readonly flags: readonly string[];
   readonly defaults: ImportState["defaults"];
   readonly cluster: { readonly precision: string; readonly maxWriteBytes: number };
-  /** Where an earlier run of the import has stopped. */
-  readonly first: Place | undefined;
+  /** Where an earlier run of the import has stopped in each table, by its name. */
+  readonly places: ReadonlyMap<string, Place>;
 }
 
 interface SentError {
@@ -34,14 +35,16 @@ export interface SentBlock {
 export type ClusterCall = { readonly sql: string } | { readonly blocks: readonly SentBlock[] };
 
 export interface ClusterResult {
-  readonly columns?: readonly { readonly name: string }[];
+  readonly columns?: readonly { readonly name: string; readonly type?: string }[];
+  /** Each row then starts with its time. */
+  readonly hasTime?: boolean;
   readonly rows?: readonly (readonly unknown[])[];
   readonly expired?: number | undefined;
 }
 
 export type Report =
   | { readonly kind: "changed"; readonly change: Partial<ImportState> }
-  | { readonly kind: "reached"; readonly place: Place };
+  | { readonly kind: "reached"; readonly table: string; readonly place: Place };
 
 export type FromThread =
   | Report

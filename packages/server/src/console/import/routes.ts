@@ -38,8 +38,15 @@ export function importRoutes(uploads: Uploads, readiness: Readiness): readonly U
       async handle(request, { node, principal }) {
         const id = String(request.query.get("id"));
         const upload = (await findUpload(uploads, node.cluster, principal, id)) ?? missingUpload();
-        if (!upload.state.written?.rejected) throw new RingtideError("REQUEST_INVALID", "no row was rejected");
-        return { status: 200, headers: { "content-type": "text/csv; charset=utf-8" }, body: rejectedRows(upload) };
+        const table = Number(request.query.get("table"));
+        const { written } = upload.state;
+        if (!(written?.tables ?? [written])[table]?.rejected)
+          throw new RingtideError("REQUEST_INVALID", "no row was rejected");
+        return {
+          status: 200,
+          headers: { "content-type": "text/csv; charset=utf-8" },
+          body: rejectedRows(upload, table),
+        };
       },
       errorResponse,
     },

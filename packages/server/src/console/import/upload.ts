@@ -1,7 +1,7 @@
 import { mkdir, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Place } from "@ringtide/bulk/csv";
-import { asRingtideError, RingtideError } from "@ringtide/common";
+import { asRingtideError, deferred, RingtideError } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
 import type { ImportPreview, ImportState } from "@ringtide/proto";
 import type { EndpointHost, Principal } from "@ringtide/session";
@@ -13,6 +13,11 @@ const MIB = 1024 * 1024;
 /** A thread's heap may take half of `memory_budget_bytes`, in addition to it, within these bounds. */
 const MIN_HEAP_BYTES = 256 * MIB;
 const MAX_HEAP_BYTES = 1024 * MIB;
+
+const STOPPED = {
+  code: "REQUEST_INVALID",
+  message: "the upload was stopped, or the file has changed: choose it again",
+} as const;
 
 interface UploadParts {
   readonly host: EndpointHost;
@@ -26,7 +31,8 @@ interface UploadParts {
 export class Upload {
   readonly #parts: UploadParts;
   #state: ImportState;
-  #place: Place | undefined;
+  /** By the table's name, in the order of the import. */
+  readonly #places = new Map<string, Place>();
   #hasFile = false;
   #stop = new AbortController();
   #step: Promise<void> = Promise.resolve();
@@ -67,7 +73,11 @@ export class Upload {
     return step === "upload" && error === undefined ? sizeBytes - (progress?.bytes ?? 0) : 0;
   }
 
-  get rejectsPath(): string {
+  rejectsPathOf(table: number): string {
+    return `${this.#rejectsPath}${table}`;
+  }
+
+  get #rejectsPath(): string {
     return join(this.#parts.directory, "rejected");
   }
 
@@ -87,14 +97,15 @@ export class Upload {
     if (!this.#hasFile || (this.#state.written?.rows ?? 0) > 0)
       throw refused("is incomplete, or already has stored rows");
     this.#start("preview", (stop) => this.#run("preview", principal, stop));
-    this.#place = undefined;
-    this.#change({ flags, preview: undefined, written: undefined, result: undefined });
+    this.#places.clear();
+    this.#change({ flags, preview: undefined, written: undefined, mayHaveWrittenMore: false, result: undefined });
   }
 
-  /** Imports what the last preview has shown, or continues to. */
+  /** Imports what the last preview has shown, or continues to. Asking twice, as a double click does, is harmless. */
   import(principal: Principal): void {
-    const { preview, result } = this.#state;
-    if (preview === undefined || result !== undefined) throw refused("has no preview, or is already imported");
+    const { step, isRunning, preview, result } = this.#state;
+    if (result !== undefined || (step === "import" && isRunning)) return;
+    if (preview === undefined) throw refused("has no preview");
     this.#start("import", (stop) => this.#run("import", principal, stop));
   }
 
@@ -102,6 +113,9 @@ export class Upload {
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#step;
+    const { step, error } = this.#state;
+    // The file's request may never arrive.
+    if (step === "upload" && !this.#hasFile && error === undefined) this.#change({ error: STOPPED });
   }
 
   async remove(): Promise<void> {
@@ -125,7 +139,8 @@ export class Upload {
       this.#change({ isRunning: false, error: error && { code: error.code, message: error.message } });
       this.idleSinceMs = host.clock.monotonicMs();
       const { name, written, result } = this.#state;
-      const fields = { user, file: name, ...written, reason: error?.message };
+      const { tables: _, ...counts } = written ?? {};
+      const fields = { user, file: name, ...counts, reason: error?.message };
       if (step === "import")
         host.logger.info(`console import ${result === undefined ? "stopped" : "finished"}`, fields);
       else if (error?.code === "INTERNAL") host.logger.warn(`console ${step} failed`, fields);
@@ -145,14 +160,13 @@ export class Upload {
     const file = await open(this.#filePath, "wx").catch(failed);
     let bytes = 0;
     try {
-      for await (const chunk of chunks) {
+      for await (const chunk of until(stop, chunks)) {
         bytes += chunk.length;
-        if (bytes > totalBytes || stop.aborted) break;
+        if (bytes > totalBytes) break;
         await file.appendFile(chunk).catch(failed);
         this.#change({ progress: { bytes, totalBytes, isWriting: false } });
       }
-      if (bytes !== totalBytes || stop.aborted)
-        throw new RingtideError("REQUEST_INVALID", "the upload was stopped, or the file has changed: choose it again");
+      if (bytes !== totalBytes || stop.aborted) throw new RingtideError(STOPPED.code, STOPPED.message);
       this.#hasFile = true;
     } finally {
       await file.close();
@@ -172,9 +186,9 @@ export class Upload {
         precision: host.serving().cluster.record.precision,
         maxWriteBytes: config.raftLogBufferSize,
       };
-      const paths = { storedAt: this.#filePath, rejectsPath: this.rejectsPath, scratch };
+      const paths = { storedAt: this.#filePath, rejectsPath: this.#rejectsPath, scratch };
       const thread = new ImportThread(
-        { step, name, flags, defaults, cluster, first: this.#place, ...paths },
+        { step, name, flags, defaults, cluster, places: this.#places, ...paths },
         {
           clock,
           heapLimitBytes: Math.max(MIN_HEAP_BYTES, Math.min(MAX_HEAP_BYTES, config.memoryBudgetBytes / 2)),
@@ -185,7 +199,7 @@ export class Upload {
       stop.addEventListener("abort", () => thread.stop());
       const error = await thread.ended;
       await this.#delete(scratch.directory);
-      if (error !== undefined && this.#place !== undefined) this.#change({ mayHaveWrittenMore: true });
+      if (error !== undefined && this.#state.progress?.isWriting === true) this.#change({ mayHaveWrittenMore: true });
       if (error !== undefined) throw error;
       if ((this.#state.result?.stored ?? 0) > 0) await this.#delete(this.#filePath);
     });
@@ -197,9 +211,16 @@ export class Upload {
       if (report.change.preview !== undefined) this.#checkPrivileges(report.change.preview, principal);
       return;
     }
-    const { rows, rejected, empty, line } = report.place;
-    this.#place = report.place;
-    this.#change({ written: { rows: rows - rejected - empty, rejected, line } });
+    this.#places.set(report.table, report.place);
+    const tables = Array.from(this.#places.values(), ({ rows, rejected, empty }) => ({
+      rows: rows - rejected - empty,
+      rejected,
+    }));
+    const total = (name: "rows" | "rejected"): number => tables.reduce((sum, counts) => sum + counts[name], 0);
+    // A continued import passes again through the tables that it has finished.
+    const [last, { line } = report.place] = [...this.#places].findLast(([, place]) => place.line > 0) ?? [];
+    const table = (this.#state.preview?.tables?.length ?? 0) > 1 ? last : undefined;
+    this.#change({ written: { rows: total("rows"), rejected: total("rejected"), line, table, tables } });
   }
 
   #checkPrivileges({ series }: ImportPreview, principal: Principal): void {
@@ -217,6 +238,25 @@ export class Upload {
         reason: asRingtideError(error).message,
       }),
     );
+  }
+}
+
+/** Ends at the signal, also while it waits for a chunk that never comes. */
+async function* until(stop: AbortSignal, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  let next = deferred<IteratorResult<Uint8Array, undefined>>();
+  stop.addEventListener("abort", () => next.resolve({ done: true, value: undefined }));
+  try {
+    while (!stop.aborted) {
+      next = deferred();
+      iterator.next().then(next.resolve, next.reject);
+      const { done, value } = await next.promise;
+      if (done === true) return;
+      yield value;
+    }
+  } finally {
+    // An iterator that waits for a chunk returns only when the response has ended its request.
+    if (!stop.aborted) await iterator.return?.();
   }
 }
 

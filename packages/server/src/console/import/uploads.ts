@@ -1,6 +1,7 @@
 import { rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { asRingtideError, bytesText, nodeFor, RingtideError, type Timer } from "@ringtide/common";
+import { deviceForFile } from "@ringtide/bulk";
+import { asRingtideError, bytesText, RingtideError, type Timer } from "@ringtide/common";
 import type { ImportBeginning } from "@ringtide/proto";
 import type { EndpointHost } from "@ringtide/session";
 import { Upload } from "./upload.ts";
@@ -13,7 +14,6 @@ const MAX_THREADS = 2;
 const IDLE_MS = 3_600_000;
 const SWEEP_MS = 60_000;
 const ID_BYTES = 16;
-const MAX_DEVICE_CHARACTERS = 40;
 
 /** The files that the console's users have uploaded to this node. None outlives the process. */
 export class Uploads {
@@ -81,7 +81,7 @@ export class Uploads {
         directory: join(this.#directory, id),
         withThread: (act) => this.#withThread(user, act),
       },
-      { id, name, sizeBytes, defaults: { into: `${parent}.${deviceNameOf(name)}`, zone } },
+      { id, name, sizeBytes, defaults: { into: deviceForFile(parent, name), zone } },
     );
     this.#uploads.set(id, upload);
     this.#sweepLater();
@@ -142,9 +142,4 @@ export class Uploads {
       if (this.#uploads.size > 0) this.#sweepLater();
     });
   }
-}
-
-function deviceNameOf(fileName: string): string {
-  const words = fileName.replace(/(?:\.[a-z]{3,4})+$/i, "").match(/[\p{L}\p{N}]+/gu) ?? ["file"];
-  return nodeFor([...words.join("_")].slice(0, MAX_DEVICE_CHARACTERS).join(""));
 }

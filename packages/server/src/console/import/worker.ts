@@ -3,19 +3,30 @@
 import { parentPort, workerData } from "node:worker_threads";
 import {
   firstLinesOf,
+  type ImportPlan,
   type ImportSession,
   importTable,
-  type Preview,
+  type Place,
+  type PlanningParts,
   parseReadFlags,
-  previewTable,
+  planImport,
+  previewTables,
   type Table,
   type TextFile,
-  withTable,
+  withTables,
 } from "@ringtide/bulk/csv";
 import { bindStatement } from "@ringtide/client/internal";
-import { asRingtideError, assert, type Deferred, deferred, type Precision, RingtideError } from "@ringtide/common";
+import {
+  asRingtideError,
+  assert,
+  type Deferred,
+  deferred,
+  listed,
+  type Precision,
+  RingtideError,
+} from "@ringtide/common";
 import { lowerThreadPriority } from "@ringtide/common/node";
-import type { ImportPreview, ImportState } from "@ringtide/proto";
+import type { ImportCounts, ImportPreview, ImportState } from "@ringtide/proto";
 import { formatTimestamp } from "@ringtide/sql";
 import type { ClusterCall, ClusterResult, FromThread, Job, ToThread } from "./messages.ts";
 
@@ -23,13 +34,15 @@ const PROGRESS_MS = 200;
 const MAX_NOTICES = 100;
 const MAX_SERIES = 200;
 const FIRST_LINES = 100;
+const MAX_NAMED = 3;
 
 const job = workerData as Job;
 const precision = job.cluster.precision as Precision;
 const stop = new AbortController();
 const { signal } = stop;
 const calls = new Map<number, Deferred<ClusterResult>>();
-const notices: string[] = [];
+/** The names of the tables that each notice is about. */
+const notices = new Map<string, string[]>();
 let lastCallId = 0;
 let nextProgressMs = 0;
 
@@ -65,8 +78,10 @@ const session: ImportSession = {
   cluster: job.cluster,
   async execute(statement) {
     const sql = typeof statement === "string" ? statement : bindStatement(statement, precision);
-    const { columns = [], rows = [] } = await ask({ sql });
-    const all = rows.map((values) => ({ values }));
+    const { columns = [], rows = [], hasTime } = await ask({ sql });
+    const all = rows.map((values) =>
+      hasTime ? { time: BigInt(String(values[0])), values: values.slice(1) } : { values },
+    );
     return {
       columns,
       toArray: async () => all,
@@ -85,53 +100,107 @@ const session: ImportSession = {
 
 /** The page shows the file's name once. */
 function withoutName(text: string): string {
-  return text.replace(`${job.name}: `, "");
+  return text.replace(`${job.name}: `, "").replaceAll(` ${job.name}/`, " ").replace(`${job.name}/`, "");
 }
 
+/** The tables of a file often have the same notices, which are shown once. */
 function say(line: string): void {
-  if (notices.length > MAX_NOTICES) return;
-  notices.push(notices.length === MAX_NOTICES ? "further notices are not shown" : withoutName(line));
-  report({ notices });
+  const colon = line.startsWith(`${job.name}/`) ? line.indexOf(": ", job.name.length) : -1;
+  const own = withoutName(colon < 0 ? line : line.slice(colon + 2));
+  const isFull = notices.size >= MAX_NOTICES && !notices.has(own);
+  const text = isFull ? "further notices are not shown" : own;
+  const tables = notices.get(text) ?? [];
+  if (colon >= 0 && !isFull) tables.push(withoutName(line.slice(0, colon)));
+  notices.set(text, tables);
+  const lines = Array.from(notices, ([what, names]) =>
+    names.length === 0 ? what : `in ${listed(names, MAX_NAMED)}: ${what}`,
+  );
+  report({ notices: lines });
 }
 
-function previewOf({ series, hasMoreSeries, range, ...rest }: Preview): ImportPreview {
+function totalOf(tables: readonly ImportCounts[], plan: ImportPlan): ImportCounts {
+  const sum = (name: Exclude<keyof ImportCounts, "isWhole">): number =>
+    tables.reduce((total, counts) => total + counts[name], 0);
   return {
-    ...rest,
+    stored: sum("stored"),
+    expired: sum("expired"),
+    repeated: sum("repeated"),
+    empty: sum("empty"),
+    rejected: sum("rejected"),
+    isWhole: plan.isWhole && tables.every(({ isWhole }) => isWhole),
+  };
+}
+
+async function preview(plan: ImportPlan, parts: PlanningParts): Promise<ImportPreview> {
+  const first = await plan.tables[0]?.prepared();
+  if (first !== undefined) await showLines(first.rows.plan.file);
+  const { series, hasMoreSeries, range, tables, zone } = await previewTables(plan.tables, parts);
+  return {
+    ...totalOf(tables, plan),
+    tables,
+    zone,
+    headerLine: first?.headerLine,
     series: series.slice(0, MAX_SERIES),
     hasMoreSeries: hasMoreSeries || series.length > MAX_SERIES,
     range: range && {
       from: String(range.from),
       to: String(range.to),
-      dates: [range.from, range.to].map((time) => formatTimestamp(time, precision, rest.zone)),
+      dates: [range.from, range.to].map((time) => formatTimestamp(time, precision, zone)),
     },
-    noticeCount: notices.length,
   };
 }
 
-async function read(table: Table): Promise<void> {
-  const passed = (bytes: number, isWriting: boolean): void => {
-    if (performance.now() < nextProgressMs) return;
-    nextProgressMs = performance.now() + PROGRESS_MS;
-    report({ progress: { bytes, totalBytes: table.sizeBytes, isWriting } });
-  };
-  // Unlike a script, the page has no exit code to keep, so marks are null for existing series too.
-  const parts = { session, signal, say, passed, defaults: { ...job.defaults, hasNullMarks: true } as const };
-  if (job.step === "preview") {
-    const opened = async (file: TextFile): Promise<void> => report({ lines: await firstLinesOf(file, FIRST_LINES) });
-    report({ preview: previewOf(await previewTable(table, { ...parts, opened })) });
-    return;
-  }
-  const result = await importTable(table, {
-    ...parts,
-    rejectsPath: job.rejectsPath,
-    first: job.first,
-    reached: async (place) => {
-      post({ kind: "reached", place });
-      if (place.rejectedBytes > job.scratch.maxBytes)
+async function showLines(file: TextFile): Promise<void> {
+  report({ lines: await firstLinesOf(file, FIRST_LINES) });
+}
+
+async function write(plan: ImportPlan, parts: PlanningParts): Promise<ImportCounts> {
+  const results: ImportCounts[] = [];
+  let freeBytes = job.scratch.maxBytes;
+  for (const [index, planned] of plan.tables.entries()) {
+    let rejectedBytes = 0;
+    const reached = async (place: Place): Promise<void> => {
+      post({ kind: "reached", table: planned.table.path, place });
+      rejectedBytes = place.rejectedBytes;
+      if (rejectedBytes > freeBytes)
         throw new RingtideError("DISK_FULL", "the node has no room for more rejected rows: import with import-csv.sh");
-    },
-  });
-  report({ result });
+    };
+    parts.passed(planned.table, 0, true);
+    results.push(await importTable(planned, { ...parts, rejectsPath: `${job.rejectsPath}${index}`, reached }));
+    freeBytes -= rejectedBytes;
+  }
+  return totalOf(results, plan);
+}
+
+async function read(
+  tables: readonly Table[],
+  given: Pick<PlanningParts, "options" | "signal" | "say" | "onFailure">,
+): Promise<void> {
+  const offsets = new Map<string, number>();
+  let totalBytes = 0;
+  for (const { storedAt, sizeBytes } of tables) {
+    offsets.set(storedAt, totalBytes);
+    totalBytes += sizeBytes;
+  }
+  let wasWriting = false;
+  const passed = ({ storedAt }: Table, bytes: number, isWriting: boolean): void => {
+    if (performance.now() < nextProgressMs && (wasWriting || !isWriting)) return;
+    nextProgressMs = performance.now() + PROGRESS_MS;
+    wasWriting ||= isWriting;
+    report({ progress: { bytes: (offsets.get(storedAt) ?? 0) + bytes, totalBytes, isWriting: wasWriting } });
+  };
+  const isPreview = job.step === "preview";
+  const parts: PlanningParts = {
+    ...given,
+    session,
+    passed,
+    isPreview,
+    // Unlike a script, the page has no exit code to keep, so marks are null for existing series too.
+    defaults: { ...job.defaults, hasNullMarks: true },
+    placeOf: async ({ path }) => job.places.get(path),
+  };
+  const plan = await planImport(tables, { ...parts, opened: isPreview ? showLines : undefined });
+  report(isPreview ? { preview: await preview(plan, parts) } : { result: await write(plan, parts) });
 }
 
 async function run(): Promise<void> {
@@ -142,7 +211,11 @@ async function run(): Promise<void> {
     choices = { ...choices, [flag]: names };
     report({ choices });
   };
-  await withTable(job.name, { options, signal, say, storedAt: job.storedAt, scratch: job.scratch, onChoices }, read);
+  const onFailure = (error: RingtideError): never => {
+    throw error;
+  };
+  const parts = { options, signal, say, onFailure, scratch: job.scratch, onChoices };
+  await withTables([{ path: job.name, storedAt: job.storedAt }], parts, (tables) => read(tables, parts));
 }
 
 lowerThreadPriority();
