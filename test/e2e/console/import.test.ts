@@ -139,7 +139,7 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     expect(readFileSync(await download.path(), "utf8")).toContain("\tSum\t3");
   });
 
-  it("a ZIP of three loggers keeps all rows after a double click, plots them, and takes back a corrected row", async () => {
+  it("a ZIP of three loggers keeps all rows, plots them, and takes back a corrected row", async () => {
     const page = await openConsole(cluster, { fragment: "#/import" });
     const roof = `${logger(10)}noon,7\n`;
     const files = Object.entries({ hall: logger(20), roof, yard: logger(0) });
@@ -150,17 +150,12 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     );
     await page.getByText(/Ready to import 438 rows .* into 3 devices/).waitFor();
     await inspect(page, "loggers");
-    // Both clicks arrive before the node has answered the first.
-    await button(page, "Import").evaluate((element) => {
-      element.click();
-      element.click();
-    });
+    await button(page, "Import").click();
     await page.getByText(/^Imported 438 rows .* into 3 devices\. Rejected: 1 row/).waitFor();
     const plot = page.getByRole("article", { name: "Stored points" });
     await plot.locator("canvas").waitFor();
     for (const name of ["hall", "roof", "yard"]) await plot.getByText(name).first().waitFor();
     expect((await rowsOf(page, "Tables of the file"))[1]).toMatch(/roof.csv.*root.imports.loggers.roof.*146.*1/);
-    expect(await page.getByRole("alert").count()).toBe(1);
     await inspect(page, "loggers-done");
     const [download] = await Promise.all([
       page.waitForEvent("download"),
@@ -221,6 +216,18 @@ describe.skipIf(!hasChromium)("in a browser", () => {
     await button(page, "Import").click();
     await page.getByText("Imported 292 rows").waitFor();
     expect(await asRoot("SELECT count(north.v), count(süd.v) FROM root.imports.site")).toMatch(/146,146$/);
+  });
+
+  it("a double click on Import starts one import", async () => {
+    const page = await openConsole(cluster, { fragment: "#/import" });
+    await choose(page, "twice.csv", Buffer.from(`${logger(0)}noon,7\n`));
+    // Both clicks arrive before the node has answered the first.
+    await button(page, "Import").evaluate((element) => {
+      element.click();
+      element.click();
+    });
+    await page.getByText("Imported 146 rows").waitFor();
+    expect(await page.getByRole("alert").allInnerTexts()).toEqual([expect.stringContaining("Imported 146 rows")]);
   });
 
   it("an upload that never starts can be stopped", async () => {
