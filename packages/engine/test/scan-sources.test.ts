@@ -238,7 +238,8 @@ it("tells devices apart that have different series in one column", async () => {
 it("does not take the packed rows of a dropped series for those of a new one with its name", async () => {
   const fleet = new Fleet(await start({ cacheBytes: 16 << 20 }));
   for (const [at, device] of DEVICES.entries()) fleet.write([1], [device], [NAMES[at % 2] as string]);
-  fleet.write([2]);
+  // In this order, the two ids of each device are differently far apart, so the columns are cached.
+  fleet.write([2], DEVICES.toReversed());
   await fleet.host.flushMemtable();
   // The second scan finds members that the first one has not looked up.
   await fleet.read({ isUnordered: true, needsDevice: (at) => at > 2 });

@@ -26,6 +26,7 @@ it.each([
   ["log-ignores-a-deletion", SOURCES, "its deleted points"],
   ["scan-sees-later-rows", SOURCES, "after its start"],
   ["members-share-their-columns", SOURCES, "different series in one column"],
+  ["cached-columns-survive-a-dropped-series", SOURCES, "the packed rows of a dropped series"],
   ["buffered-rows-share-their-columns", SOURCES, "more layouts than"],
   ["shared-format-taken-for-its-names", SOURCES, "more layouts than"],
   ["segment-bounds-of-a-growing-segment", SOURCES, "by their bounds"],

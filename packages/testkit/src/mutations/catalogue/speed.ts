@@ -108,6 +108,13 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     what: "members of a pack with different series in a column are read alike",
   },
   {
+    name: "cached-columns-survive-a-dropped-series",
+    file: `${SCANNING}/selection.ts`,
+    pattern: "[generation, series",
+    replacement: "[series",
+    what: "the packed rows of a dropped series are returned for a new one with its name",
+  },
+  {
     name: "buffered-rows-share-their-columns",
     file: "packages/engine/src/memory/row-columns.ts",
     pattern: " && recent.start === start",
