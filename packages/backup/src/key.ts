@@ -1,4 +1,4 @@
-import { markedEncoding, RingtideError, utf8Bytes } from "@ringtide/common";
+import { decoderFor, RingtideError, utf8Bytes } from "@ringtide/common";
 
 const MIN_BYTES = 32;
 const MAX_BYTES = 4096;
@@ -19,6 +19,7 @@ export function keyOf(content: Uint8Array, path: string): Uint8Array {
 
 /** Returns the text if it is printable ASCII in UTF-8 or UTF-16. */
 function textOf(content: Uint8Array): string | undefined {
-  const text = new TextDecoder(markedEncoding(content) ?? "utf-8").decode(content);
+  // A binary key is not valid text, so this decoder must not throw.
+  const text = new TextDecoder(decoderFor(content).encoding).decode(content);
   return /^[\t\n\r -~]*$/.test(text) ? text.replaceAll("\r\n", "\n") : undefined;
 }

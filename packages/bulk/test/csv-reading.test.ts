@@ -89,6 +89,8 @@ it.each<[Content, string, string]>([
   ["", "CSV_UNREADABLE", "the file is empty"],
   ["PK\x03\x04", "CSV_UNREADABLE", "a workbook"],
   [Buffer.from("Time,v\n1,\xce\xc2\xb6\xc8\n", "latin1"), "CSV_UNREADABLE", "line 2: byte 3"],
+  [Buffer.from("Time,R\x81cklauf\n1,2\n", "latin1"), "CSV_UNREADABLE", "specify the encoding with --encoding"],
+  [Buffer.from("Time,\x83Z\x83T\n1,2\n", "latin1"), "CSV_UNREADABLE", "specify the encoding with --encoding"],
 ])("stops at %j, and names the cause", async (content, code, message) => {
   await expect(read(content)).rejects.toMatchObject({ code, message: expect.stringContaining(message) });
 });

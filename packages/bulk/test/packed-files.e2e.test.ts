@@ -1,9 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { crc32, deflateRawSync } from "node:zlib";
 import { writeXlsx } from "hucre/xlsx";
 import { describe, expect, it } from "vitest";
 import { CsvFile } from "./csv-files.ts";
 import { nodeForImports } from "./import-node.ts";
+import { workbookFrom } from "./workbook-xml.ts";
+import { zipOf } from "./zip.ts";
 
 const node = nodeForImports();
 
@@ -20,35 +21,6 @@ const ROWS: Cell[][] = [
   [D1, 2],
 ];
 const workbookOf = (rows: Cell[][]) => writeXlsx({ sheets: [{ name: "Data", rows }] });
-
-/** Builds a ZIP file. `declared` replaces what its directory says about every entry. */
-function zipOf(
-  files: Record<string, string | Uint8Array>,
-  declared: { size?: number; crc?: number; flags?: number } = {},
-) {
-  const parts: Buffer[] = [];
-  const directoryParts: Buffer[] = [];
-  for (const [name, content] of Object.entries(files)) {
-    const packed = deflateRawSync(content, { level: 1 });
-    const fields = Buffer.alloc(26);
-    fields.writeUInt16LE(declared.flags ?? 0, 2);
-    fields.writeUInt16LE(8, 4);
-    fields.writeUInt32LE(declared.crc ?? crc32(content), 10);
-    fields.writeUInt32LE(packed.length, 14);
-    fields.writeUInt32LE(declared.size ?? Buffer.byteLength(content), 18);
-    fields.writeUInt16LE(name.length, 22);
-    const place = Buffer.alloc(14);
-    place.writeUInt32LE(Buffer.concat(parts).length, 10);
-    parts.push(Buffer.from("PK\x03\x04"), fields, Buffer.from(name), packed);
-    directoryParts.push(Buffer.from("PK\x01\x02\0\0"), fields, place, Buffer.from(name));
-  }
-  const end = Buffer.alloc(22);
-  end.write("PK\x05\x06");
-  for (const at of [8, 10]) end.writeUInt16LE(Object.keys(files).length, at);
-  end.writeUInt32LE(Buffer.concat(directoryParts).length, 12);
-  end.writeUInt32LE(Buffer.concat(parts).length, 16);
-  return Buffer.concat([...parts, ...directoryParts, end]);
-}
 
 describe("a workbook", () => {
   it.each<[string, Cell[][], string, object]>([
@@ -189,10 +161,10 @@ describe("a workbook", () => {
   });
 
   it("is refused if its texts would take too much memory", async () => {
-    const file = fileOf(zipOf({ "xl/workbook.xml": "x", "xl/sharedStrings.xml": Buffer.alloc(17 * 1024 * 1024) }));
+    const file = fileOf(workbookFrom({ rows: [], strings: `<si><t>${"x".repeat(1024 * 1024)}</t></si>`.repeat(65) }));
     expect(await file.import()).toEqual({
       end: "CSV_UNREADABLE",
-      said: expect.stringMatching(/texts and styles exceed the limit of 16.*save the sheet as CSV/),
+      said: expect.stringMatching(/texts exceed the limit of 64.*save the sheet as CSV/),
     });
   });
 

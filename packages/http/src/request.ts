@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { assert, bytesText, type Clock, Deadline, hasCode, RingtideError, within } from "@ringtide/common";
+import { assert, bytesText, type Clock, Deadline, decoderFor, hasCode, RingtideError, within } from "@ringtide/common";
 import type { BodyBudget } from "./body-budget.ts";
 import { gunzipped } from "./gzip.ts";
 import type { DisconnectProbe } from "./half-close.ts";
@@ -237,11 +237,12 @@ export class IncomingRequest implements HttpRequest {
   }
 }
 
-function checkStartOfText([first, second]: Uint8Array): void {
+function checkStartOfText(start: Uint8Array): void {
+  const [first, second] = start;
   if (first === 0x1f && second === 0x8b)
     throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
-  // Windows PowerShell saves files with this byte order mark by default.
-  if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff))
+  // Windows PowerShell saves files as UTF-16 by default.
+  if (decoderFor(start).encoding !== "utf-8")
     throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
 }
 

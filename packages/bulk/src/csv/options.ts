@@ -55,6 +55,8 @@ export interface ReadOptions {
   readonly nulls?: readonly string[] | undefined;
   readonly columnTypes?: readonly (readonly [column: string, type: SeriesTypeName])[] | undefined;
   readonly dates?: DateOrder | "spreadsheet" | undefined;
+  /** What to do with a sheet's date cells if their day and month seem swapped. */
+  readonly dateCells?: "swap" | "keep" | undefined;
   readonly decimal?: DecimalSign | undefined;
   /** The unit of numeric times. */
   readonly unit?: "d" | "h" | "min" | "s" | "ms" | "us" | "ns" | undefined;

@@ -88,9 +88,8 @@ export async function textFileOf(
   path: string,
   { options, signal, say, storedAt = path }: PlanParts,
 ): Promise<TextFile> {
-  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal, storedAt);
-  if (isGuessed)
-    say(`${path}: the file is not UTF-8, so it is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
+  const { encoding, notice } = await encodingOf(path, options.encoding, signal, storedAt);
+  if (notice !== undefined) say(`${path}: ${notice}. If that is wrong, ${REDO} --encoding`);
   return { path, storedAt, encoding, signal };
 }
 

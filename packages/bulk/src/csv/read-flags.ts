@@ -25,6 +25,7 @@ export const READ_FLAGS = {
     choices: ["dmy", "mdy", "ymd", "spreadsheet"],
     describe: "how to read 03/04/2026, or day numbers such as 46023.5",
   },
+  "date-cells": { choices: ["swap", "keep"], describe: "for a sheet whose date cells have day and month swapped" },
   "timestamp-precision": {
     choices: ["d", "h", "min", "s", "ms", "us", "ns"],
     describe: "also -tp: the unit of numeric times (default: the cluster's)",
@@ -154,6 +155,7 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
     into,
     zone,
     dates,
+    dateCells: flags["date-cells"],
     decimal,
     quotes,
     encoding,

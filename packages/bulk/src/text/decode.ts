@@ -1,4 +1,4 @@
-import { markedEncoding, RingtideError } from "@ringtide/common";
+import { decoderFor, RingtideError } from "@ringtide/common";
 
 /** Longer than any statement that a node accepts. */
 const LONGEST_LINE_BYTES = 64 * 1024 * 1024;
@@ -53,7 +53,7 @@ class LineDecoder {
   #bytes = 0;
 
   constructor(start: Uint8Array, given: string | undefined) {
-    this.#encoding = markedEncoding(start) ?? new TextDecoder(given).encoding;
+    this.#encoding = decoderFor(start, given).encoding;
     this.#unitBytes = this.#encoding.startsWith("utf-16") ? 2 : 1;
     this.#isGiven = given !== undefined;
   }

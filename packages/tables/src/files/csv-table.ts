@@ -35,7 +35,7 @@ interface Layout {
 const BAD_QUOTES = "has a quote that is not closed, or is followed by other text";
 
 export async function readCsvTable(path: string, signal: AbortSignal): Promise<CsvTable> {
-  const { encoding, isGuessed } = await encodingOf(path, undefined, signal);
+  const { encoding, notice } = await encodingOf(path, undefined, signal);
   const file: TextFile = { path, encoding, signal };
   const layout = await findLayout(file);
   const { header, dialect } = layout;
@@ -63,7 +63,7 @@ export async function readCsvTable(path: string, signal: AbortSignal): Promise<C
   );
   const notices: string[] = [];
   if (header.line > 1) notices.push(`line ${header.line} is the header, and the lines above it are skipped`);
-  if (isGuessed) notices.push(`the file is not UTF-8, and is read as ${encoding}`);
+  if (notice !== undefined) notices.push(notice);
   return { columns, batches, notices, columnNotices };
 }
 

@@ -25,9 +25,8 @@ export async function importTags(
     counts.rejected++;
     progress.say(`rejected: ${path}: line ${line}: ${reason}`);
   };
-  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal, storedAt);
-  if (isGuessed)
-    say(`the file is not UTF-8, so it is read as ${encoding}. If that is wrong, import it again with --encoding`);
+  const { encoding, notice } = await encodingOf(path, options.encoding, signal, storedAt);
+  if (notice !== undefined) say(`${notice}. If that is wrong, import it again with --encoding`);
   const listed = await readAssets({ path, storedAt, encoding, signal }, options, { say, reject });
   const assets = listed.filter(({ tags }) => tags.size > 0);
   const tagDevice = async ({ device, line, tags }: Asset): Promise<void> => {

@@ -134,12 +134,16 @@ class Unpacker {
   /** `hasOthers` means that the import has other files, to which a flag may apply that does not apply to this one. */
   async tablesOf(packed: Table, hasOthers: boolean): Promise<readonly Table[]> {
     // The libraries are loaded on demand, because most files are plain text.
-    const archive = await (await import("./archive.ts")).Archive.open(packed.storedAt, this.#unpacking(packed.path));
+    const archive = await (await import("./archive.ts")).Archive.open(
+      packed.storedAt,
+      this.#unpacking(packed.path),
+      this.#parts.options.encoding,
+    );
     const isInner = packed.entry !== undefined;
     try {
       if (archive.isWorkbook) {
-        if (!hasOthers) refuseFlags(packed, "a workbook", ["separator", "quotes", "encoding"]);
-        if (!hasOthers && !isInner) refuseFlags(packed, "a workbook", ["entry"]);
+        if (!hasOthers) refuseFlags(packed, "a workbook", ["separator", "quotes"]);
+        if (!hasOthers && !isInner) refuseFlags(packed, "a workbook", ["entry", "encoding"]);
         return await this.#sheetsOf(packed, archive, hasOthers);
       }
       if (isInner) throw unreadable(packed.path, "the archive contains another archive: unpack it");
@@ -184,7 +188,7 @@ class Unpacker {
     const { options, onChoices } = this.#parts;
     const { readWorkbook, chooseSheet, writeSheet } = await import("./workbook.ts");
     const whole = this.#unpacking(packed.path);
-    const workbook = await readWorkbook(packed.storedAt, archive, whole);
+    const workbook = await readWorkbook(archive, whole);
     const names = workbook.sheets.map(({ name }) => name);
     if (!hasOthers) onChoices?.("sheet", names);
     const visible = workbook.sheets.filter(({ isHidden }) => !isHidden).map(({ name }) => name);
@@ -197,7 +201,7 @@ class Unpacker {
     for (const sheet of hasSeveral ? visible : [chooseSheet(workbook, options.sheet, whole)]) {
       const path = hasSeveral ? `${packed.path}/${sheet}` : packed.path;
       const storedAt = await this.#scratch.newPath();
-      await writeSheet(storedAt, { workbook, sheet, decimal: options.decimal, unpacking: this.#unpacking(path) });
+      await writeSheet(storedAt, { workbook, sheet, options, unpacking: this.#unpacking(path) });
       tables.push({
         ...packed,
         ...(await this.#stored(storedAt)),

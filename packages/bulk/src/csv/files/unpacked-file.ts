@@ -50,7 +50,6 @@ export async function writeUnpacked(
       unpacking.signal.throwIfAborted();
       bytes += piece.length;
       if (bytes > unpacking.maxBytes) throw tooLarge(unpacking);
-      // The workbook library queues rows without a limit while its caller waits, so this write is synchronous.
       onDisk(() => writeFileSync(file, piece));
     }
   } finally {

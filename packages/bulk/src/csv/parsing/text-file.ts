@@ -1,9 +1,9 @@
-import { isUtf8 } from "node:buffer";
 import { createReadStream, openSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { hasCode, markedEncoding, RingtideError } from "@ringtide/common";
+import { hasCode, RingtideError } from "@ringtide/common";
 import { diskError, retrySync } from "@ringtide/common/node";
 import { decodeLines } from "../../text/decode.ts";
+import { chooseEncoding, decoded, isInvalidText } from "../../text/encoding.ts";
 
 const PIECE_BYTES = 64 * 1024;
 /** File types that are often mistaken for CSV, by their magic bytes. */
@@ -49,51 +49,21 @@ export async function firstBytesOf(path: string, signal: AbortSignal): Promise<B
   return Buffer.alloc(0);
 }
 
-/** Detects the encoding. A byte order mark overrides `given`. `isGuessed` means that the file does not prove it. */
-export async function encodingOf(path: string, given: string | undefined, signal: AbortSignal, storedAt = path) {
+/** A byte order mark overrides `given`. There is a notice if the file does not prove the encoding. */
+export async function encodingOf(
+  path: string,
+  given: string | undefined,
+  signal: AbortSignal,
+  storedAt = path,
+): Promise<{ readonly encoding: string; readonly notice: string | undefined }> {
   const start = await firstBytesOf(storedAt, signal);
   const other = OTHER_KINDS.find(([hex]) => start.toString("hex", 0, 4).startsWith(hex));
   if (other !== undefined) throw unreadable(path, `the file is ${other[1]}`);
-  const known = markedEncoding(start) ?? given ?? unmarkedUtf16(start);
-  if (known !== undefined) return { encoding: known, isGuessed: false };
-  if (await isAllUtf8(storedAt, signal)) return { encoding: "utf-8", isGuessed: false };
-  if (await looksWestern(storedAt, signal)) return { encoding: "windows-1252", isGuessed: true };
-  throw await badBytes(path, storedAt, undefined, signal);
-}
-
-/** Separators and digits have a zero byte in UTF-16, always on the same side. */
-function unmarkedUtf16(start: Buffer): string | undefined {
-  const zerosAt = (side: number) => start.filter((byte, at) => byte === 0 && at % 2 === side).length;
-  if (zerosAt(1) > start.length / 4) return "utf-16le";
-  return zerosAt(0) > start.length / 4 ? "utf-16be" : undefined;
-}
-
-async function isAllUtf8(path: string, signal: AbortSignal): Promise<boolean> {
-  let rest: Buffer = Buffer.alloc(0);
-  for await (const piece of piecesOf(path, signal)) {
-    const bytes = Buffer.concat([rest, piece]);
-    // The last character may continue in the next piece.
-    let end = bytes.length - 1;
-    while (end > 0 && end > bytes.length - 4 && ((bytes[end] as number) & 0xc0) === 0x80) end--;
-    if (!isUtf8(bytes.subarray(0, end))) return false;
-    rest = bytes.subarray(end);
-  }
-  return isUtf8(rest);
-}
-
-/** Any bytes are valid windows-1252, but Western non-ASCII letters are mostly isolated; other scripts form runs. */
-async function looksWestern(path: string, signal: AbortSignal): Promise<boolean> {
-  let [alone, inRuns, run] = [0, 0, 0];
-  for await (const piece of piecesOf(path, signal))
-    for (const byte of piece) {
-      if (byte >= 0x80) run++;
-      else if (run > 0) {
-        if (run === 1) alone++;
-        else inRuns += run;
-        run = 0;
-      }
-    }
-  return alone * 2 >= inRuns + run;
+  const chosen = await chooseEncoding(start, () => piecesOf(storedAt, signal), given);
+  if (chosen === undefined) throw await badBytes(path, storedAt, undefined, signal);
+  const { encoding, example } = chosen;
+  const notice = example && `the file is not UTF-8, so it is read as ${encoding}, which gives '${example}'`;
+  return { encoding, notice };
 }
 
 /** Rereads the file with a slower decoder that reports the position of the invalid bytes. */
@@ -115,17 +85,17 @@ async function badBytes(
 /** Yields the decoded text in pieces. `passed` receives the number of bytes read so far. */
 export async function* textOf(file: TextFile, passed?: (bytes: number) => void): AsyncGenerator<string> {
   const { path, storedAt = path, encoding, signal } = file;
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  let bytes = 0;
-  try {
+  async function* pieces(): AsyncGenerator<Buffer> {
+    let bytes = 0;
     for await (const piece of piecesOf(storedAt, signal)) {
-      yield decoder.decode(piece, { stream: true });
+      yield piece;
       bytes += piece.length;
       passed?.(bytes);
     }
-    yield decoder.decode();
+  }
+  try {
+    yield* decoded(pieces(), encoding);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
-    throw await badBytes(path, storedAt, encoding, signal);
+    throw isInvalidText(error) ? await badBytes(path, storedAt, encoding, signal) : error;
   }
 }

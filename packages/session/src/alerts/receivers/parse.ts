@@ -1,6 +1,6 @@
 /* The format of alert_receivers_file. Errors quote no value from it, because any of them may be a secret. */
 
-import { isObject, markedEncoding, RingtideError, type SmtpServer } from "@ringtide/common";
+import { decoderFor, isObject, RingtideError, type SmtpServer } from "@ringtide/common";
 import { RECEIVER_NAME } from "@ringtide/sql";
 import { RECEIVER_KINDS, type ReceiverKind } from "../../receivers.ts";
 
@@ -47,9 +47,8 @@ export function parseReceivers(text: string): ReadonlyMap<string, Receiver> {
 
 /** Windows PowerShell writes UTF-16. The decoder removes a byte order mark. */
 export function decodeReceivers(bytes: Uint8Array): string {
-  const encoding = markedEncoding(bytes) ?? "utf-8";
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return decoderFor(bytes).decode(bytes);
   } catch {
     throw invalid("unknown encoding: save the file as UTF-8");
   }

@@ -20,14 +20,12 @@ export class TimeDrift {
     return this.#hasMilliseconds ? 0 : this.#drifted;
   }
 
-  /** Records a time, and returns it unchanged. */
-  add(ms: number, column: number): number {
+  add(ms: number, column: number): void {
     const driftMs = Math.abs(ms - withoutDrift(ms));
     const previous = this.#previous.get(column) ?? ms;
     const wouldMerge = previous !== ms && withoutDrift(previous) === withoutDrift(ms);
     this.#previous.set(column, ms);
     if (driftMs > 0) this.#drifted++;
     this.#hasMilliseconds ||= driftMs > MAX_DRIFT_MS || wouldMerge;
-    return ms;
   }
 }
