@@ -40,6 +40,8 @@ describe("a cell", () => {
     ["with an extension", { xml: "><v>1</v><extLst><ext><v>2</v></ext></extLst></c>" }, "1"],
     ["with a currency and a locale", [1234.5, "[$CHF-807] #,##0.00"], "1234.5"],
     ["with a currency behind the number", [12.5, "#,##0.00\\ [$zł-415];[Red]\\-#,##0.00\\ [$zł-415]"], "12.5"],
+    ["with a currency whose locale has the letter D", [1234.5, "[$₪-40D] #,##0.00"], "1234.5"],
+    ["with a currency whose name has the letter D", [1234.5, "#,##0.00 [$Din.-241A]"], "1234.5"],
     ["with euros", [12.5, "[$€-407]#,##0.00"], "12.5"],
     ["with dollars and a language tag", [12.5, "[$$-en-US]#,##0.00"], "12.5"],
     ["with a unit", [12.5, '0.0 "m³/h"'], "12.5"],
