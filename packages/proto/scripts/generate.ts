@@ -19,8 +19,8 @@ const SCALARS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Writes three files into `dir`: messages.js (the output of pbjs), messages.d.ts (the part of its types that types.ts
- * needs) and types.ts (our types).
+ * Writes into `dir`: messages.js (the output of pbjs), messages.d.ts (the part of its types that types.ts needs),
+ * types.ts (our types), and the decoders of Sparkplug B with their declaration.
  */
 export function generate(dir: string): void {
   mkdirSync(dir, { recursive: true });
@@ -28,12 +28,25 @@ export function generate(dir: string): void {
     .filter((name) => name.endsWith(".proto"))
     .sort()
     .map((name) => join(PROTO_DIR, name));
+  runPbjs(files, join(dir, "messages.js"));
+  writeFileSync(join(dir, "messages.d.ts"), messagesDeclaration());
+  writeFileSync(join(dir, "types.ts"), types(files));
+  runPbjs([join(PROTO_DIR, "foreign/sparkplug.proto")], join(dir, "sparkplug.js"), "--no-encode", "--null-defaults");
+  writeFileSync(join(dir, "sparkplug.d.ts"), sparkplugDeclaration());
+}
+
+function runPbjs(files: readonly string[], output: string, ...more: readonly string[]): void {
   const flags = "-t static-module -w esm --dependency ../wire.ts --no-comments --no-service --no-create";
   const less = "--no-verify --no-convert --no-delimited --no-typeurl";
   const pbjs = fileURLToPath(import.meta.resolve("protobufjs-cli/bin/pbjs"));
-  execFileSync(process.execPath, [pbjs, ...`${flags} ${less}`.split(" "), "-o", join(dir, "messages.js"), ...files]);
-  writeFileSync(join(dir, "messages.d.ts"), messagesDeclaration());
-  writeFileSync(join(dir, "types.ts"), types(files));
+  execFileSync(process.execPath, [pbjs, ...`${flags} ${less}`.split(" "), ...more, "-o", output, ...files]);
+}
+
+function sparkplugDeclaration(): string {
+  return `${HEADER}import type { WireReader } from "../wire.ts";
+
+export declare const sparkplug: Readonly<Record<"Payload" | "Header", { decode(reader: WireReader): unknown }>>;
+`;
 }
 
 function messagesDeclaration(): string {
