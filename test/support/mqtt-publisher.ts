@@ -47,7 +47,7 @@ export class Publisher {
     this.#send({ cmd: "connect", clientId, clean: false, keepalive: 0, protocolVersion, ...login });
   }
 
-  publish(topic: string, payload: string, messageId: number, dup = false): void {
+  publish(topic: string, payload: string | Buffer, messageId: number, dup = false): void {
     this.#send({ cmd: "publish", topic, payload, qos: 1, messageId, dup, retain: false });
   }
 
@@ -65,7 +65,7 @@ export async function publishAs(
   address: Address,
   user: string,
   password: string,
-  payload: string,
+  payload: string | Buffer,
   topic = "t",
 ): Promise<number> {
   const { promise: reasonCode, resolve } = Promise.withResolvers<number>();

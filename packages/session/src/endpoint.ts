@@ -93,6 +93,10 @@ export type Adjustment =
   | "timeGuessed"
   | "timeShifted"
   | "messageDropped"
+  | "aliasUnknown"
+  | "sequenceGap"
+  | "deathSkipped"
+  | "commandSkipped"
   | "expired";
 
 /** The share of one MQTT topic in a count. */

@@ -34,7 +34,7 @@ import { StorageGroupStatements } from "./storage-groups.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
-import { existingSeries } from "./templates/search.ts";
+import { attributesIn, existingSeries } from "./templates/search.ts";
 import { type LookupLimits, TypedStatements } from "./typed-statements.ts";
 import { UndoStatements } from "./undo/undo-statements.ts";
 import { WriteGate } from "./write-gate.ts";
@@ -335,6 +335,11 @@ export class SessionService {
       what.kind === "batch" ? what.batch.maxBytes() : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
     const limited = () => this.#guard.limited(session, bytes, write, request?.waitsForRoom);
     return rights.require(principal, missing, "an insert").then(limited);
+  }
+
+  /** Returns the attributes of a device's series, by path. The caller checks privileges. */
+  attributesIn(device: string): ReturnType<typeof attributesIn> {
+    return attributesIn(this.#options, device);
   }
 
   /** Returns the note on already expired rows, for responses that have no field for their count. */

@@ -7,6 +7,7 @@ import { OTHER_MACHINES } from "./other-machines.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
 import { REPAIRED_QUERIES } from "./repaired-queries.ts";
 import { REWRITTEN_STATEMENTS } from "./rewritten-statements.ts";
+import { SPARKPLUG } from "./sparkplug.ts";
 import { SUBSCRIPTIONS } from "./subscriptions.ts";
 import { TAG_GROUPS } from "./tag-groups.ts";
 import { TOKENS } from "./tokens.ts";
@@ -20,6 +21,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   REASSIGNED_QUERIES,
   REPAIRED_QUERIES,
   REWRITTEN_STATEMENTS,
+  SPARKPLUG,
   SUBSCRIPTIONS,
   TAG_GROUPS,
   TOKENS,

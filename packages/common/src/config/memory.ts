@@ -52,7 +52,7 @@ export interface MemoryShares {
   readonly writesInFlightBytes: number;
   /** MQTT messages that wait for their write. */
   readonly mqttQueueBytes: number;
-  /** The series keys and field keys of line protocol. Each port that receives it has a cache of this size. */
+  /** The series keys and field keys of line protocol. Each port that receives it has a cache of this size, as do Sparkplug births. */
   readonly nameCacheBytes: number;
   /** The indexes and columns of data files. */
   readonly indexCacheBytes: number;

@@ -70,6 +70,10 @@ export class BridgeDetector {
     return this.isBridge && this.#nextReplayId !== undefined;
   }
 
+  get isSendingBacklog(): boolean {
+    return this.isBridge && this.#isCatchingUp;
+  }
+
   /** Notes a packet that may belong to the greeting, with the topic filters that a bridge would forward. */
   noteGreeting(id: number, filters: readonly string[], nowMs: number): void {
     if (this.#hasPublished || (!this.#isCatchingUp && !this.isBridge)) return;

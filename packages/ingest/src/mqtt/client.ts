@@ -143,8 +143,9 @@ export class Client {
     };
     if (qos > 0) this.#receipts.push(receipt);
     if (!isDone) {
+      const message = { topic, payload, isRetained: isReplay, isResent, isBacklog: this.bridge.isSendingBacklog };
       if (rejection !== undefined) this.queue.reject(receipt, rejection);
-      else this.queue.add({ topic, payload, isRetained: isReplay, isResent }, receipt, delivery?.times ?? []);
+      else this.queue.add(message, receipt, delivery?.times ?? []);
     }
     if (qos === 2 && delivery !== undefined) {
       delivery.reservedIn = this.session.epoch;

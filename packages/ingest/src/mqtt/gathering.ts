@@ -5,6 +5,7 @@ import type { Reason } from "../rows/device-values.ts";
 import { EventCounts } from "../rows/event-counts.ts";
 import { type FieldType, type Layout, layoutFor, type Messages, ParsedRows } from "../rows/parsed-rows.ts";
 import type { Message, Receipt } from "./message.ts";
+import type { SparkplugTopic } from "./sparkplug/topic.ts";
 import type { TopicState } from "./topics.ts";
 import { type Scalar, valueOfType } from "./values.ts";
 
@@ -30,6 +31,25 @@ export interface Reading extends Message {
   comparisons: number;
   /** The checksum of the payload, once it was needed. */
   checksum: number | undefined;
+}
+
+/** A Sparkplug message, which is read just before its write, because it may need a birth from the cluster. */
+export interface SparkplugMessage {
+  readonly topic: SparkplugTopic;
+  /** Its payload is empty if the message was rejected unread. */
+  readonly reading: Reading;
+  readonly receipt: Receipt;
+  /** The arrival times that it has been given. */
+  readonly times: bigint[];
+}
+
+/** The rows of a message whose `last_seen` may be that of an earlier message, which this node has not seen. */
+export interface StaleRows {
+  readonly reading: Reading;
+  readonly path: string;
+  readonly stated: bigint;
+  readonly fromRow: number;
+  readonly toRow: number;
 }
 
 /** Rejects the message, or a part of it, and names its topic. */
@@ -73,6 +93,10 @@ export class Gathering implements Messages {
   batch: ParsedRows = new ParsedRows(this);
   /** The batch can be written only once these are settled. */
   readonly choices: TextChoice[] = [];
+  /** These must be settled before the choices. */
+  readonly stale: StaleRows[] = [];
+  /** The messages that have no rows here. */
+  readonly sparkplug: SparkplugMessage[] = [];
   /** By row: the drafts of placeholders, which are stored only if their series turns out to be TEXT. */
   readonly undecided: Map<number, Draft> = new Map();
   /** A row's origin is the position of its message here. */

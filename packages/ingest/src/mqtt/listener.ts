@@ -18,7 +18,8 @@ import { ClientSessions } from "./client-sessions.ts";
 import { type Admission, CHECK_MS, Connection, type ConnectionHost, type Link, stopping } from "./connection.ts";
 import { Violation } from "./packets.ts";
 import { Payloads } from "./payloads.ts";
-import { type QueueParts, type Reports, WriteQueue } from "./write-queue.ts";
+import { SparkplugWriter } from "./sparkplug/writer.ts";
+import { type QueueParts, queueKey, type Reports, WriteQueue } from "./write-queue.ts";
 
 /** The limit on the bytes that all connections have received but not handled. */
 const MAX_BUFFERED_BYTES = 128 * 1024 * 1024;
@@ -106,11 +107,20 @@ export class MqttListener {
   }
 
   #queueOf(caller: Caller): WriteQueue {
+    this.#queueParts ??= this.#createQueueParts(caller);
+    const queue = this.#queues.get(queueKey(caller)) ?? new WriteQueue(caller, this.#queueParts);
+    this.#queues.set(queueKey(caller), queue);
+    return queue;
+  }
+
+  #createQueueParts({ node }: Caller): QueueParts {
     const host = this.#host;
-    this.#queueParts ??= {
+    const payloads = new Payloads(node, host.config, nameCacheOf(host));
+    return {
       host,
       reports: this.#reports,
-      payloads: new Payloads(caller.node, host.config, nameCacheOf(host)),
+      payloads,
+      sparkplug: new SparkplugWriter(host, payloads),
       writer: new BatchWriter(host, "mqtt"),
       total: { bytes: 0, maxBytes: memoryShares(host.config).mqttQueueBytes },
       stopping: this.#stopping.signal,
@@ -119,9 +129,6 @@ export class MqttListener {
         this.#noteIfEmpty();
       },
     };
-    const queue = this.#queues.get(queueKey(caller)) ?? new WriteQueue(caller, this.#queueParts);
-    this.#queues.set(queueKey(caller), queue);
-    return queue;
   }
 
   #ended(connection: Connection, error: RingtideError | undefined): void {
@@ -167,11 +174,6 @@ export class MqttListener {
     this.#check?.cancel();
     for (const connection of this.#connections.keys()) connection.fail(stopping());
   }
-}
-
-/** The connections of a queue end together, so each token has its own. */
-function queueKey({ principal }: Caller): string {
-  return `${principal.name}\0${principal.token?.hash ?? principal.credential}`;
 }
 
 function requireSupported({ protocolVersion, clientId, clean, properties }: IConnectPacket): void {

@@ -12,7 +12,7 @@ const MAX_DEPTH = 8;
 const SHORT_PATH = 1024;
 const MAX_PATH_BYTES = 16 * 1024 * 1024;
 /** With the setting `availability`, a BOOLEAN series of this name says whether each message had a reading. */
-const AVAILABLE_SUFFIX = "_available";
+export const AVAILABLE_SUFFIX = "_available";
 /** Shelly lists the current errors under this key, and sends null once there are none. */
 const ERROR_LIST = "errors";
 

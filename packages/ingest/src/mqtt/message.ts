@@ -9,6 +9,8 @@ export interface Message {
   readonly isRetained: boolean;
   /** The DUP flag: the client may have sent this message before. */
   readonly isResent: boolean;
+  /** True while a bridge sends what it has queued, so that the arrival says little about the time. */
+  readonly isBacklog?: boolean | undefined;
 }
 
 /** What is kept of a message until it is acknowledged. */

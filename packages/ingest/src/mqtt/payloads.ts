@@ -6,10 +6,12 @@ import { Collisions } from "./collisions.ts";
 import { type Gathering, type Reading, refuse, refuseElement } from "./gathering.ts";
 import { IotdbJson, isIotdbMessage } from "./iotdb-json.ts";
 import { parsePayload } from "./json.ts";
+import { LastSeen } from "./last-seen.ts";
 import { isFullLine, isLineProtocol, LinePayloads } from "./line-payloads.ts";
-import type { Message } from "./message.ts";
+import type { Message, Receipt } from "./message.ts";
 import type { Format, Rule } from "./rule-syntax.ts";
 import { resolveSenml } from "./senml.ts";
+import { sparkplugTopicOf } from "./sparkplug/topic.ts";
 import { inspect, watchSensors } from "./suggestions.ts";
 import { parseCsvLine, parsePairs } from "./text-formats.ts";
 import { type ReadingNode, TextSeries } from "./text-series.ts";
@@ -27,6 +29,13 @@ const BEGINS_WITH_PAIR = /^[^\s,\\=#]+=/;
 const BEGINS_WITH_READING = /^(?:[+-]?\d+\.\d+|\[?(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:[.Z+-][\d:Z+-]*)?\]?) /;
 /** A first word such as `21`, `21.5C` or `T:21.5` may be a reading, or the number of a device. */
 const MAY_BEGIN_WITH_READING = /^(?:\p{L}+:)?[+-]?\d+(?:\.\d+)?[°%\p{L}]{0,3} /u;
+const OPENING_BRACE = 0x7b;
+const UNREAD = new Uint8Array(0);
+/** Control characters but for tabs, line ends and the escape that begins a color in a log line. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it searches for them
+const CONTROL = /[^\t\n\r\u001b -\uffff]/;
+/** A string of JSON or line protocol, which may have any character. */
+const QUOTED = /(?<=[:=,[]\s?|^)"[^"]*"/g;
 /** The payloads of a topic rarely change their form, so a finding is reused for this long. */
 const INSPECTION_MS = 10_000;
 
@@ -35,11 +44,12 @@ export class Payloads {
   /** The write queue uses it to pace bursts, and to give a retransmitted message its earlier times. */
   readonly arrivals: Arrivals;
   readonly texts: TextSeries;
+  readonly collisions: Collisions;
+  readonly lastSeen: LastSeen;
   readonly #topics = new Topics();
   readonly #rules: () => readonly MqttRule[];
   readonly #nowMs: () => number;
   readonly #times: PayloadTimes;
-  readonly #collisions: Collisions;
   readonly #iotdb: IotdbJson;
   readonly #values: TopicValues;
   readonly #lines: LinePayloads;
@@ -60,15 +70,20 @@ export class Payloads {
     this.#rules = () => preview?.rules ?? node.cluster.metaState.mqttRules;
     this.#nowMs = () => Number(now() / TICKS_PER_MS[precision]);
     this.#times = new PayloadTimes(precision, config.timeZone);
-    this.#collisions = new Collisions(precision);
+    this.collisions = new Collisions(precision);
     const { salt } = node.cluster.metaState.formation.slotStrategy;
     this.#lines = new LinePayloads(precision, arrivals, names, salt);
     this.#iotdb = new IotdbJson(node.sessions, arrivals, this.texts);
-    this.#values = new TopicValues(this.#times, arrivals, this.#collisions, this.texts);
+    this.lastSeen = new LastSeen(node, precision);
+    this.#values = new TopicValues(this.#times, arrivals, this.collisions, this.texts, this.lastSeen);
   }
 
-  /** Adds the rows of the gathering's latest message, or rejects it there. */
-  read({ topic, payload, isRetained, isResent }: Message, into: Gathering): void {
+  /**
+   * Adds the rows of the gathering's latest message, or rejects it there. `times` has the arrival times that an earlier
+   * transmission of the message was given, and receives new ones.
+   */
+  read({ topic, payload, isRetained, isResent, isBacklog }: Message, into: Gathering, times: bigint[]): void {
+    this.arrivals.begin(topic, times);
     if (topic.startsWith("$")) {
       into.adjusted("systemTopicSkipped", 1, topic);
       return;
@@ -78,13 +93,22 @@ export class Payloads {
       into.adjusted("skippedByRule", 1, `topic ${topic} is ignored`);
       return;
     }
+    // Some gateways publish JSON on Sparkplug's topics. No valid payload begins with a brace.
+    const sparkplug =
+      payload === UNREAD || (payload.length > 0 && payload[0] !== OPENING_BRACE) ? state.sparkplug : undefined;
+    if (sparkplug?.kind === "CMD") {
+      into.adjusted("commandSkipped", 1, `topic ${topic}`);
+      return;
+    }
     into.nowMs ??= this.#nowMs();
     const reading: Reading = {
       topic,
       state,
-      payload: withoutTerminator(payload),
+      // A view would keep all that the connection has received in memory.
+      payload: sparkplug === undefined ? withoutTerminator(payload) : payload.slice(),
       isRetained,
       isResent: isResent || isRetained,
+      isBacklog,
       serial: ++this.#serial,
       nowMs: into.nowMs,
       into,
@@ -98,12 +122,22 @@ export class Payloads {
       comparisons: 0,
       checksum: undefined,
     };
+    if (sparkplug !== undefined) {
+      into.sparkplug.push({ topic: sparkplug, reading, receipt: into.receipts.at(-1) as Receipt, times });
+      return;
+    }
     try {
-      this.#readText(textOf(reading.payload), reading);
+      this.#readText(textOf(reading.payload, state.rule), reading);
     } catch (thrown) {
       into.batch.dropRow();
       refuse(reading, asRingtideError(thrown));
     }
+  }
+
+  /** Notes a message that was rejected unread. If it is a Sparkplug birth, the aliases after it are in doubt. */
+  noteRejected(topic: string, into: Gathering): void {
+    const isBirth = sparkplugTopicOf(topic)?.kind === "BIRTH";
+    if (isBirth) this.read({ topic, payload: UNREAD, isRetained: false, isResent: false }, into, []);
   }
 
   #readText(untrimmed: string, reading: Reading): void {
@@ -204,7 +238,7 @@ export class Payloads {
     try {
       this.#lines.read(reading);
     } finally {
-      this.#collisions.count(fromRow, reading);
+      this.collisions.count(fromRow, reading);
     }
   }
 
@@ -272,7 +306,7 @@ export class Payloads {
     const fromRow = reading.into.batch.rows;
     if (isIotdbMessage(json, reading.state.rule)) {
       this.#iotdb.read(json, reading);
-      this.#collisions.count(fromRow, reading);
+      this.collisions.count(fromRow, reading);
     } else if (isObject(json)) this.#values.readObject(json, reading);
     else this.#values.readValue(json, reading);
   }
@@ -298,7 +332,16 @@ function withoutTerminator(payload: Uint8Array): Uint8Array {
     : payload;
 }
 
-function textOf(payload: Uint8Array): string {
+/** Many short binary payloads are valid UTF-8. Stored as text, they would fix the type of a new series. */
+function textOf(payload: Uint8Array, { format }: Rule): string {
+  const text = decoded(payload);
+  if (format === "text" || !CONTROL.test(text) || !CONTROL.test(text.replaceAll('\\"', "").replace(QUOTED, "")))
+    return text;
+  const advice = "send JSON, line protocol, text or Sparkplug B, or add a rule with ignore or format=text";
+  throw new RingtideError("REQUEST_INVALID", `the payload is binary, because it has control characters: ${advice}`);
+}
+
+function decoded(payload: Uint8Array): string {
   try {
     return UTF8.decode(payload);
   } catch {

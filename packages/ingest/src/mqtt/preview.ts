@@ -51,8 +51,12 @@ export async function previewMessage(node: PreviewNode, principal: Principal, sa
   const into = new Gathering();
   const arrivals: bigint[] = [];
   into.receipts.push({ sender: NO_SENDER, topic, qos: 0, id: 0, arrivedMs: 0, isDone: false, refusal: undefined });
-  payloads.arrivals.begin(topic, arrivals);
-  payloads.read({ topic, payload: utf8Bytes(payload), isRetained: false, isResent: false }, into);
+  payloads.read({ topic, payload: utf8Bytes(payload), isRetained: false, isResent: false }, into, arrivals);
+  if (into.sparkplug.length > 0)
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "a Sparkplug message is binary and needs no rule, so it cannot be tested: see nodetool protocols for what was not stored",
+    );
   await payloads.texts.choose(into);
   into.adjusted(
     "expired",

@@ -12,8 +12,11 @@ type Unit = (typeof UNITS)[number];
 /** The value of `time` for topics whose own times are not used. */
 export const ARRIVAL = "arrival";
 
+/** The key with the time at which Zigbee2MQTT last heard a device. */
+export const LAST_SEEN = "last_seen";
+
 /** Zigbee2MQTT and Shelly send several events with one value of these keys, so they imply the setting `events`. */
-const EVENT_TIME_KEYS: ReadonlySet<string | undefined> = new Set(["last_seen", "params.ts"]);
+const EVENT_TIME_KEYS: ReadonlySet<string | undefined> = new Set([LAST_SEEN, "params.ts"]);
 
 /** How each setting is written. One without `=` takes no value. */
 const EXAMPLES: ReadonlyMap<string, string> = new Map(

@@ -3,10 +3,11 @@ import type { Arrivals } from "./arrivals.ts";
 import type { Collisions } from "./collisions.ts";
 import { type Reading, refuseElement } from "./gathering.ts";
 import { countValues, findMember, type Member, take } from "./json.ts";
+import type { LastSeen } from "./last-seen.ts";
 import { countNames, Members, requireShort } from "./members.ts";
 import { TIME_KEYS } from "./message.ts";
 import { type Labels, NO_LABELS, pathOf, type RowPath, takeLabels } from "./row-paths.ts";
-import { ARRIVAL, NO_RULE } from "./rule-syntax.ts";
+import { ARRIVAL, LAST_SEEN, NO_RULE } from "./rule-syntax.ts";
 import type { TextSeries } from "./text-series.ts";
 import type { PayloadTimes } from "./times.ts";
 import { isScalar, type JsonObject } from "./values.ts";
@@ -36,8 +37,10 @@ export class TopicValues {
   readonly #times: PayloadTimes;
   readonly #arrivals: Arrivals;
   readonly #collisions: Collisions;
+  readonly #lastSeen: LastSeen;
 
-  constructor(times: PayloadTimes, arrivals: Arrivals, collisions: Collisions, texts: TextSeries) {
+  constructor(times: PayloadTimes, arrivals: Arrivals, collisions: Collisions, texts: TextSeries, lastSeen: LastSeen) {
+    this.#lastSeen = lastSeen;
     this.#members = new Members(texts);
     this.#times = times;
     this.#arrivals = arrivals;
@@ -128,7 +131,10 @@ export class TopicValues {
     const { into } = reading;
     const { path } = target;
     const fromRow = into.batch.rows;
-    const time = ownTime ?? this.#arrivals.next(path, reading);
+    const { rule } = reading.state;
+    const isLastSeen = ownTime !== undefined && rule.time === LAST_SEEN && !rule.overwrites;
+    const seen = isLastSeen ? this.#lastSeen.timeOf(BigInt(ownTime), path, reading) : undefined;
+    const time = seen?.time ?? ownTime ?? this.#arrivals.next(path, reading);
     if (time === undefined) {
       countNames(reading, 1);
       return;
@@ -139,6 +145,7 @@ export class TopicValues {
     if (into.batch.rows === fromRow && value === undefined && hasOnlyTaken(json))
       into.adjusted("valueSkipped", 1, `${path} has no values`);
     const { batch, undecided } = into;
+    if (seen?.isStale) into.stale.push({ reading, path, stated: BigInt(time), fromRow, toRow: batch.rows });
     this.#collisions.resolve(
       { json, path, batch, fromRow, toRow: batch.rows, undecided, isArrival: ownTime === undefined },
       reading,

@@ -4,6 +4,7 @@ import type { Adjustment } from "@ringtide/session";
 import { DATABASE } from "./message.ts";
 import { ARRIVAL, checkedRule, migratedRule, NO_RULE, nameOfSetting, parseRule, type Rule } from "./rule-syntax.ts";
 import type { SharedTopic } from "./shared-topic.ts";
+import { type SparkplugTopic, sparkplugTopicOf } from "./sparkplug/topic.ts";
 
 const TOPIC_BYTES = 64 * 1024 * 1024;
 
@@ -18,6 +19,7 @@ export interface Finding {
 export interface TopicState {
   readonly rule: Rule;
   readonly path: string;
+  readonly sparkplug: SparkplugTopic | undefined;
   /** The path without its last node, and the last level: the device and measurement of a bare value. */
   readonly parent: string;
   readonly lastLevel: string;
@@ -67,6 +69,7 @@ export class Topics {
     const state: TopicState = {
       rule,
       path,
+      sparkplug: sparkplugTopicOf(name),
       parent,
       lastLevel,
       measurement,
@@ -80,7 +83,7 @@ export class Topics {
       finding: undefined,
       sensors: undefined,
     };
-    this.#known.put(name, state, 896 + 4 * path.length);
+    this.#known.put(name, state, 896 + (state.sparkplug === undefined ? 4 : 8) * path.length);
     return state;
   }
 }

@@ -7,6 +7,7 @@ import { EventCounts } from "../rows/event-counts.ts";
 import { Gathering } from "./gathering.ts";
 import { type Message, type Receipt, type Sender, STALL_MS } from "./message.ts";
 import type { Payloads } from "./payloads.ts";
+import type { SparkplugWriter } from "./sparkplug/writer.ts";
 import { WaitingSenders } from "./waiting-senders.ts";
 
 /** A write waits for more messages until this time after the start of the previous one. */
@@ -30,6 +31,7 @@ export interface QueueParts {
   readonly host: EndpointHost;
   readonly reports: Reports;
   readonly payloads: Payloads;
+  readonly sparkplug: SparkplugWriter;
   readonly writer: BatchWriter;
   /** While all queues together hold more than `maxBytes`, each one takes only a message at a time. */
   readonly total: { bytes: number; readonly maxBytes: number };
@@ -111,14 +113,15 @@ export class WriteQueue {
 
   /** `times` has the arrival times that an earlier transmission of the message was given, and receives new ones. */
   add(message: Message, receipt: Receipt, times: bigint[]): void {
-    const { payloads } = this.#parts;
-    payloads.arrivals.begin(message.topic, times);
-    this.#append(receipt, message.payload.length, (open) => payloads.read(message, open));
+    this.#append(receipt, message.payload.length, (open) => this.#parts.payloads.read(message, open, times));
   }
 
   /** Counts and acknowledges a message without reading its payload. */
   reject(receipt: Receipt, { code, message }: Reason): void {
-    this.#append(receipt, 0, (open) => open.refuse({ code, message: withTopic(receipt.topic, message) }));
+    this.#append(receipt, 0, (open) => {
+      open.refuse({ code, message: withTopic(receipt.topic, message) });
+      this.#parts.payloads.noteRejected(receipt.topic, open);
+    });
   }
 
   /** Counts lost messages with QoS 0, given the topic of each. */
@@ -211,30 +214,26 @@ export class WriteQueue {
    * those of other tenants would wait behind them.
    */
   async #write(gathering: Gathering): Promise<Failure | undefined> {
-    const { host, writer, stopping, payloads } = this.#parts;
+    const { host, stopping, payloads } = this.#parts;
     const { receipts } = gathering;
     const { arrivedMs, sender } = receipts[0] as Receipt;
     const caller = { ...this.caller, principal: { ...this.caller.principal, from: sender.from } };
-    const { writeGate } = caller.node.sessions;
+    let written: { readonly deferred: Failure | undefined } | undefined;
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
+        if (gathering.stale.length > 0) {
+          await payloads.lastSeen.settle(gathering);
+          gathering.report(host.protocols);
+        }
         if (gathering.choices.length > 0) {
           await payloads.texts.choose(gathering);
           gathering.report(host.protocols);
         }
-        const { batch } = gathering;
-        if (batch.rows === 0) break;
-        const { refusals, deferred } = await writeGate.run(
-          { user: caller.principal.name, protocol: "mqtt" },
-          batch.sizeBytes,
-          () => writer.write(caller, batch),
-        );
-        for (const refusal of refusals) (receipts[refusal.origin] as Receipt).refusal ??= refusal;
-        if (deferred === undefined) break;
-        const { error, origins } = deferred;
-        host.calls.failed(error);
-        host.protocols.refused("mqtt", error.code, origins.size, error.message);
-        return { error, receipts: receipts.filter((_, origin) => origins.has(origin)) };
+        written ??= { deferred: await this.#writeRows(caller, gathering) };
+        if (gathering.sparkplug.length === 0) return written.deferred;
+        const deferred = await this.#writeSparkplug(caller, gathering);
+        if (deferred === undefined) return written.deferred;
+        return { error: deferred.error, receipts: [...(written.deferred?.receipts ?? []), ...deferred.receipts] };
       } catch (thrown) {
         const error = asRingtideError(thrown);
         host.calls.failed(error);
@@ -245,7 +244,36 @@ export class WriteQueue {
         await sleep(host.clock, Math.min(pauseMs, leftMs));
       }
     }
-    return undefined;
+  }
+
+  /** Returns the messages for a tenant without disk space. */
+  async #writeRows(caller: Caller, { batch, receipts }: Gathering): Promise<Failure | undefined> {
+    const { host, writer } = this.#parts;
+    if (batch.rows === 0) return undefined;
+    const { refusals, deferred } = await caller.node.sessions.writeGate.run(
+      { user: caller.principal.name, protocol: "mqtt" },
+      batch.sizeBytes,
+      () => writer.write(caller, batch),
+    );
+    for (const refusal of refusals) (receipts[refusal.origin] as Receipt).refusal ??= refusal;
+    if (deferred === undefined) return undefined;
+    const { error, origins } = deferred;
+    host.calls.failed(error);
+    host.protocols.refused("mqtt", error.code, origins.size, error.message);
+    return { error, receipts: receipts.filter((_, origin) => origins.has(origin)) };
+  }
+
+  /** The same for Sparkplug, whose messages all belong to one tenant. */
+  async #writeSparkplug(caller: Caller, { sparkplug: messages }: Gathering): Promise<Failure | undefined> {
+    const { sparkplug, writer } = this.#parts;
+    const error = await sparkplug.write({
+      caller,
+      messages,
+      key: queueKey(caller),
+      maxBytes: writer.maxBatchBytes,
+      writeRows: async (rows) => (await this.#writeRows(caller, rows))?.error,
+    });
+    return error && { error, receipts: messages.map(({ receipt }) => receipt) };
   }
 
   #log({ receipts }: Gathering, failure: Failure | undefined): void {
@@ -267,6 +295,11 @@ export class WriteQueue {
     const dropped = failure.receipts.filter(({ qos }) => qos === 0).map(({ topic }) => topic);
     this.countDropped(dropped, failure.error);
   }
+}
+
+/** The connections of a queue end together, so each token has its own. */
+export function queueKey({ principal }: Caller): string {
+  return `${principal.name}\0${principal.token?.hash ?? principal.credential}`;
 }
 
 function withTopic(topic: string, problem: string): string {

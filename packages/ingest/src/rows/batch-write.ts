@@ -482,7 +482,7 @@ export function timeProblem(batch: ParsedRows, row: number, config: Config): Rea
 }
 
 /** Returns an error that is about some of the values, or about one tenant. Throws any other, which fails the whole write. */
-function lasting(thrown: unknown): RingtideError {
+export function lasting(thrown: unknown): RingtideError {
   const error = asRingtideError(thrown);
   // If another group has taken its part, the refusal is the cause of OUTCOME_UNKNOWN.
   for (let cause: unknown = error; cause instanceof RingtideError; cause = cause.cause)

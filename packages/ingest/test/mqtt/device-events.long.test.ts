@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, it } from "vitest";
 import { Plant, T } from "./plant.ts";
+import { publish } from "./support.ts";
 
 /** Messages in the format of a real sender, with invented values, and the values of each series below `path`. */
 interface Sequence {
@@ -217,7 +218,58 @@ it.each(SEQUENCES)("the manual's rules keep $name", async ({ topic, payloads, pa
 });
 
 it("events that are sent again are stored once", async () => {
-  for (const dup of [false, true])
+  const send = async (dup: boolean) => {
     for (const state of SWITCHED) await plant.send("zigbee2mqtt/again", { state, last_seen: ISO }, { dup });
-  expect(await plant.points("zigbee2mqtt.again")).toEqual({ state: SWITCHED.map((state, i) => [T + 250 + i, state]) });
+    return plant.points("zigbee2mqtt.again");
+  };
+  const first = await send(false);
+  expect(first).toEqual({ state: SWITCHED.map((state, i) => [i === 0 ? T + 250 : expect.any(Number), state]) });
+  expect(await send(true)).toEqual(first);
+});
+
+/** Returns the values of a Zigbee2MQTT series, with their whole seconds after `startMs`. */
+async function secondsOf(device: string, name: string, startMs: number): Promise<unknown[]> {
+  const points = (await plant.points(`zigbee2mqtt.${device}`))[name] ?? [];
+  return points.flatMap(([time, value]) => [Math.round((time - startMs) / 1000), value]);
+}
+
+it.each([
+  ["a timeout of occupancy", "occupancy", [true, false], 0],
+  ["the reset of an action", "action", ["single", ""], 0],
+  ["the effects of commands", "state", SWITCHED, 0],
+  ["a timeout on a slow clock", "presence", [true, false], 3_600_000],
+])("%s repeats last_seen, and is stored as much later as it arrives", async (_, name, values, slowMs) => {
+  const startMs = plant.wallMs - slowMs;
+  for (const value of values) {
+    await plant.send(`zigbee2mqtt/${name}`, { [name]: value, last_seen: startMs });
+    await plant.node.cluster.run(10_000);
+  }
+  expect(await secondsOf(name, name, startMs)).toEqual(values.flatMap((value, i) => [10 * i, value]));
+});
+
+it("a timeout keeps its time on a node that has not seen the start, and repeats change nothing there", async () => {
+  const startMs = plant.wallMs;
+  const sendToNewNode = async (occupancy: boolean, dup: boolean) => {
+    plant.node.restartListener();
+    const payload = JSON.stringify({ occupancy, battery: 90, last_seen: startMs });
+    await (await plant.node.connect()).ask(publish("zigbee2mqtt/stairs", payload, { dup }));
+    await plant.node.cluster.run(10_000);
+  };
+  for (const dup of [false, true]) for (const occupancy of [true, false]) await sendToNewNode(occupancy, dup);
+  expect(await secondsOf("stairs", "occupancy", startMs)).toEqual([0, true, 10, false]);
+});
+
+it("a timeout in a bridge's backlog gets the newest time of any device, and precedes the next motion", async () => {
+  const startMs = plant.wallMs;
+  await plant.send("zigbee2mqtt/cellar", { occupancy: true, last_seen: startMs });
+  await plant.node.cluster.run(100_000);
+  const will = { topic: "$SYS/broker/connection/b/state", payload: Buffer.from("0") };
+  const bridge = await plant.node.connect({ will });
+  const backlog = [
+    ["meter", { power: 5, last_seen: startMs + 9000 }],
+    ["cellar", { occupancy: false, last_seen: startMs }],
+    ["cellar", { occupancy: true, last_seen: startMs + 30_000 }],
+  ] as const;
+  for (const [device, json] of backlog) await bridge.ask(publish(`zigbee2mqtt/${device}`, JSON.stringify(json)));
+  expect(await secondsOf("cellar", "occupancy", startMs)).toEqual([0, true, 9, false, 30, true]);
 });

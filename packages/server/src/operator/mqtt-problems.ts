@@ -30,6 +30,7 @@ const PROBLEMS: readonly Kind[] = [
     (events) => !isCorrection(events),
   ],
   ["rowsMixed", "mqtt-rows-mixed", "the values of several sensors go into the same series"],
+  ["aliasUnknown", "sparkplug-alias-unknown", "values are not stored, because their birth is missing"],
 ];
 const REMARKS: readonly Kind[] = [
   ["valueOverwritten", "mqtt-values-corrected", "values replaced earlier ones with the same time", isCorrection],
@@ -38,6 +39,7 @@ const REMARKS: readonly Kind[] = [
   ["topicShared", "mqtt-topic-shared", "several sensors seem to share the topic"],
   ["numberQuoted", "mqtt-numbers-quoted", "numbers are sent in quotes"],
   ["numberAsText", "mqtt-numbers-as-text", "numbers are stored as text"],
+  ["sequenceGap", "sparkplug-sequence-gap", "messages of its edge node are missing"],
 ];
 
 /** Finds the MQTT topics that lose or confuse values, and the rules that they need. */

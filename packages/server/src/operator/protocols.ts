@@ -135,6 +135,13 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
       "Messages on one topic had no timestamp or the same second, and got consecutive times so that none overwrites another. For exact times, put a timestamp with milliseconds into each message.",
     messageDropped:
       "Messages with QoS 0 could not be written within 30 s, or were still unread when the node closed their connection. Their senders do not retry. Publish with QoS 1.",
+    aliasUnknown:
+      "These Sparkplug values were not stored, because the birth that names them is missing. Restart the edge node, or request a rebirth from your host application. Let the bridge forward all of spBv1.0/#, with upgrade_outgoing_qos true.",
+    sequenceGap:
+      "Sparkplug messages were lost on their way, or went to another node. Sparkplug uses QoS 0, so set upgrade_outgoing_qos true in mosquitto. If a birth was among them, request a rebirth from your host application.",
+    deathSkipped:
+      "A Sparkplug death belonged to an earlier connection, and came after the next birth. No action is needed.",
+    commandSkipped: "Sparkplug commands are requests rather than readings, and are not stored. No action is needed.",
     expired:
       "The data was already older than its TTL, so no query returns it. Check the sender's clock, its timestamp unit (in line protocol, the parameter precision), and SHOW ALL TTL.",
   } satisfies Record<Adjustment, string>;

@@ -87,6 +87,22 @@ export function existingSeries(search: SearchOptions, paths: readonly string[]):
   return askReplicas(search, undefined, (cluster, options) => findNamedSeries(paths, cluster, options));
 }
 
+/** Returns the attributes of the series of one device, by path. Asks the leader, ignoring privileges. */
+export async function attributesIn(
+  search: SearchOptions,
+  device: string,
+): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>> {
+  const path = { text: `${device}.*`, place: NOWHERE };
+  const found = new Map<string, Readonly<Record<string, string>>>();
+  for await (const { columns } of rowsFound(search, { kind: "showTimeseries", path, limit: undefined, offset: 0 })) {
+    const [paths = [], _alias, _group, _type, _encoding, _compression, _tags, attributes] = columns.map((column) =>
+      valuesIn(column),
+    );
+    for (const [row, one] of paths.entries()) found.set(String(one), JSON.parse(String(attributes?.[row] ?? "{}")));
+  }
+  return found;
+}
+
 /** True if one of the patterns matches a visible series. */
 export async function hasSeries(
   search: SearchOptions,

@@ -1,0 +1,262 @@
+/** Births, deaths and aliases, while messages are repeated, reordered, lost, or sent to other nodes. */
+import { amount, SeededRandom, type SentMetric, seeds } from "@ringtide/testkit/testing";
+import type { IPublishPacket } from "mqtt-packet";
+import { beforeAll, expect, it } from "vitest";
+import { Plant } from "./plant.ts";
+import { bdSeq, Edge } from "./sparkplug.ts";
+import type { TestNode } from "./support.ts";
+
+let plant: Plant;
+let node: TestNode;
+beforeAll(async () => {
+  plant = await Plant.start(3);
+  node = plant.node;
+});
+
+/** Defines metrics without a point. Their aliases are their positions. */
+function defining(...names: string[]): SentMetric[] {
+  return names.map((name, alias) => ({ name, alias, type: "Double", isTransient: true }));
+}
+
+async function bornEdge(id: string): Promise<Edge> {
+  const edge = await Edge.connect(node, id);
+  await edge.send("NBIRTH", [bdSeq(1)]);
+  await edge.send("DBIRTH/d", defining("a", "b"));
+  plant.said();
+  return edge;
+}
+
+const first = (double: number): SentMetric[] => [{ alias: 0, double }];
+const valuesOf = (edge: Edge) => node.values(`${edge.path}.device:d`);
+
+it("a rebirth on another node reassigns the aliases of a node that has cached them", async () => {
+  const edge = await bornEdge("moved");
+  const firstNode = edge.client;
+  await edge.send("DDATA/d", first(1));
+  await edge.moveToNewNode();
+  await edge.send("DDATA/d", first(2));
+  await edge.send("NBIRTH", [bdSeq(1)]);
+  await edge.send("DBIRTH/d", defining("b", "a"));
+  await edge.send("DDATA/d", first(3));
+  await edge.send("DDATA/d", first(4));
+  await edge.deliver(edge.packet("DDATA/d", first(5)), firstNode);
+  expect(await valuesOf(edge)).toEqual({ a: [1, 2], b: [3, 4, 5], _available: [true, true] });
+});
+
+it("data waits for a birth that another node is still storing", async () => {
+  const edge = await Edge.connect(node, "overtaken");
+  const slow = edge.client;
+  await edge.moveToNewNode();
+  const births = [edge.packet("NBIRTH", [bdSeq(0)]), edge.packet("DBIRTH/d", defining("a"))];
+  edge.client.send(edge.packet("DDATA/d", first(1)));
+  await node.cluster.run(200);
+  slow.send(...births);
+  await edge.client.take(1);
+  expect(await valuesOf(edge)).toEqual({ a: [1], _available: [true] });
+});
+
+it("counts unknown aliases with their device, and uses a birth that another node stores later", async () => {
+  const edge = await Edge.connect(node, "unborn");
+  const slow = edge.client;
+  await edge.moveToNewNode();
+  const birth = edge.packet("DBIRTH/d", defining("a"));
+  await edge.send("DDATA/d", [...first(1), { name: "named", double: 7 }, { name: "untyped", int: 233 }]);
+  expect(plant.byTopic.get("spBv1.0/Plant/DDATA/unborn/d")).toEqual({ aliasUnknown: 2 });
+  expect(node.examples.get("aliasUnknown")).toBe(
+    `${edge.path}.device:d: the alias 0 is unknown, because no birth has been received`,
+  );
+  await edge.deliver(birth, slow);
+  await node.cluster.run(5000);
+  await edge.send("DDATA/d", first(2));
+  expect(await valuesOf(edge)).toMatchObject({ a: [2], named: [7] });
+});
+
+it("counts the messages of a gap, but neither the wrap at 255 nor a repeat", async () => {
+  const edge = await bornEdge("gap");
+  const packets = Array.from({ length: 300 }, (_, i) => edge.packet("DDATA/d", first(i), edge.nowMs + i));
+  const sent = [...packets.slice(0, 280), ...packets.slice(270, 280), ...packets.slice(283)];
+  edge.client.send(...sent);
+  await edge.client.take(sent.length);
+  expect(plant.said()).toEqual({ sequenceGap: 3 });
+  expect(node.examples.get("sequenceGap")).toContain(`${edge.path}.device:d`);
+  expect((await valuesOf(edge))["a"]).toHaveLength(297);
+});
+
+it("a rebirth may change a type", async () => {
+  const edge = await Edge.connect(node, "retyped");
+  const types: SentMetric[] = [
+    { type: "Int8", int: 255 },
+    { type: "UInt16", int: 255 },
+    { type: "Float", float: 0.1 },
+  ];
+  for (const metric of types) expect(await edge.send("NBIRTH", [{ name: "x", ...metric }])).toBeUndefined();
+  expect(await edge.send("NBIRTH", [{ name: "x", type: "String", text: "high" }])).toContain("x is DOUBLE");
+  expect((await node.values(edge.path))["x"]).toEqual([-1, 255, 0.1]);
+});
+
+it("the death of an edge node includes its devices on any node, unless it is stale or repeated", async () => {
+  const edge = await bornEdge("dying");
+  await edge.send("DBIRTH/gone");
+  const goneMs = edge.nowMs;
+  await edge.send("DDEATH/gone");
+  await edge.moveToNewNode();
+  await edge.send("NDEATH", [bdSeq(0)]);
+  expect(plant.said()).toEqual({ deathSkipped: 1 });
+  await node.cluster.run(60_000);
+  const diedMs = edge.nowMs;
+  for (let i = 0; i < 2; i++) await edge.send("NDEATH", [bdSeq(1)], diedMs - 50_000);
+  const born = [expect.any(Number), true];
+  const died = [expect.closeTo(diedMs, -2), false];
+  expect(await node.points(edge.path)).toEqual({
+    _available: [born, died],
+    "device:d._available": [born, died],
+    "device:gone._available": [born, [goneMs, false]],
+  });
+});
+
+it("a birth of a new connection ends the devices that are not born again", async () => {
+  const edge = await bornEdge("shrunk");
+  await edge.send("NBIRTH", [bdSeq(2)]);
+  await edge.send("NDEATH", [bdSeq(1)]);
+  expect(await node.values(edge.path)).toEqual({ _available: [true, true], "device:d._available": [true, false] });
+});
+
+it.each([0, -3_600_000, 3_600_000])("availability ends as it is, with a clock that is %i ms ahead", async (skewMs) => {
+  const edge = await Edge.connect(node, `skew${Math.sign(skewMs) + 1}`);
+  edge.skewMs = skewMs;
+  const states = async () => (await node.values(edge.path))["_available"]?.filter((one, i, all) => one !== all[i - 1]);
+  await edge.send("NBIRTH", [bdSeq(1)]);
+  await edge.send("NDEATH", [bdSeq(1)]);
+  expect(await states()).toEqual([true, false]);
+  await edge.moveToNewNode();
+  await edge.send("NBIRTH", [bdSeq(2)]);
+  expect(await states()).toEqual([true, false, true]);
+  await edge.send("NDEATH", [bdSeq(2)]);
+  expect(await states()).toEqual([true, false, true, false]);
+});
+
+it("aliases end with a death, unless the sequence shows that the death was false", async () => {
+  const edge = await bornEdge("undead");
+  await edge.send("NDEATH", [bdSeq(1)]);
+  await edge.send("DDATA/d", first(1));
+  await edge.send("NDEATH", [bdSeq(1)]);
+  // The births are lost.
+  edge.seq = 2;
+  await node.cluster.run(1000);
+  await edge.send("DDATA/d", first(2), edge.nowMs + 1);
+  edge.seq = 9;
+  await edge.send("DDATA/d", first(3));
+  expect(plant.said()).toMatchObject({ aliasUnknown: 2 });
+  expect(await valuesOf(edge)).toEqual({ a: [1], _available: [true, false, true, false, true] });
+});
+
+it("a rejected birth ends the aliases only if it was part of the sequence", async () => {
+  const edge = await bornEdge("oversized");
+  const oversized = () => ({ ...edge.packet("DBIRTH/d"), payload: Buffer.alloc(2 ** 20, 1) });
+  await edge.deliver(oversized());
+  edge.seq--;
+  await edge.send("DDATA/d", first(1));
+  await edge.deliver(oversized());
+  await edge.send("DDATA/d", first(2));
+  expect(plant.said()).toEqual({ TABLET_TOO_LARGE: 2, sequenceGap: 1, aliasUnknown: 1 });
+  expect(await valuesOf(edge)).toEqual({ a: [1], _available: [true] });
+});
+
+it("a bridge's replay of retained births neither revives an edge node nor renames its backlog", async () => {
+  const edge = await bornEdge("retained");
+  const backlog = edge.packet("DDATA/d", first(1));
+  await node.cluster.run(1000);
+  const births = [edge.packet("NBIRTH", [bdSeq(2)]), edge.packet("DBIRTH/d", defining("b", "a"))];
+  const replay = async () => {
+    node.restartListener();
+    const will = { topic: "$SYS/broker/connection/b/state", payload: Buffer.from("0") };
+    edge.client = await node.connect({ protocolVersion: 5, will });
+    for (const birth of births.toReversed()) await edge.deliver({ ...birth, retain: true });
+  };
+  await replay();
+  await edge.deliver(backlog);
+  await edge.send("DDATA/d", first(2));
+  await edge.send("NDEATH", [bdSeq(2)]);
+  await replay();
+  expect(await valuesOf(edge)).toEqual({ a: [1], b: [2], _available: [true, true, false] });
+});
+
+it("a birth that takes several series survives, also when it shrinks", async () => {
+  const edge = await Edge.connect(node, "wide");
+  const names = Array.from({ length: 3000 }, (_, i) => `🌡🌡🌡 Folder/Metric ${i}`);
+  for (const [double, list] of [names, ["a"], ["b"]].entries()) {
+    await edge.send("DBIRTH/d", defining(...list));
+    await edge.moveToNewNode();
+    await edge.send("DDATA/d", [{ alias: list.length - 1, double }]);
+  }
+  expect(await valuesOf(edge)).toMatchObject({ [`"${names.at(-1)}"`]: [0], a: [1], b: [2] });
+});
+
+it("a user changes only the edge nodes that it may write, and needs no other privilege", async () => {
+  const edge = await bornEdge("theirs");
+  await node.sql("CREATE USER gateway 'a long password'");
+  await node.sql("GRANT USER gateway PRIVILEGES INSERT_TIMESERIES ON root.mqtt.Plant.edge_node:own");
+  const logIn = () =>
+    node.connect({ protocolVersion: 5, username: "gateway", password: Buffer.from("a long password") });
+  const own = await Edge.connect(node, "own");
+  own.client = await logIn();
+  const refusal = await edge.deliver(edge.packet("DBIRTH/d", defining("stolen")), own.client);
+  expect(refusal).toContain(`needs the privilege INSERT_TIMESERIES on ${edge.path}`);
+  await own.send("DBIRTH/d", defining("a"));
+  await edge.moveToNewNode();
+  own.client = await logIn();
+  for (const one of [edge, own]) {
+    await one.send("DDATA/d", first(1));
+    expect(await valuesOf(one)).toEqual({ a: [1], _available: [true] });
+  }
+});
+
+it("aliases outlast a TTL, and an edited record is reported", async () => {
+  const { node: single } = await Plant.start();
+  const edge = await Edge.connect(single, "old");
+  await edge.send("NBIRTH", defining("a"));
+  await single.sql("SET TTL TO root.mqtt 10s");
+  await single.cluster.run(120_000);
+  await edge.moveToNewNode();
+  await edge.send("NDATA", first(1));
+  expect((await single.values(edge.path))["a"]).toEqual([1]);
+  await single.sql(`ALTER TIMESERIES root.mqtt."spBv1.0".Plant.old.NBIRTH SET json='[]'`);
+  await edge.moveToNewNode();
+  await edge.send("NDATA", first(2));
+  expect(Object.fromEntries(single.counts)).toMatchObject({ PROPERTY_INVALID: 1, aliasUnknown: 1 });
+});
+
+it.each(seeds(amount(3, 30)))(
+  "every value is stored once under its name, whatever is sent again (seed %i)",
+  async (seed) => {
+    const random = new SeededRandom(seed);
+    const below = (end: number): number => (random.bytes(1)[0] as number) % end;
+    const edge = await Edge.connect(node, `random${seed}`);
+    const expected: Record<string, number[]> = { a: [], b: [], c: [] };
+    let names = ["a", "b", "c"];
+    let ms = edge.nowMs - 60_000;
+    for (let round = 0; round < 12; round++) {
+      const packets: IPublishPacket[] = [];
+      for (let i = 0; i < 10; i++) {
+        if ((round === 0 && i === 0) || below(6) === 0) {
+          names = [...names.slice(1), names[0] as string];
+          packets.push(edge.packet("NBIRTH", [bdSeq(0)], ++ms), edge.packet("DBIRTH/d", defining(...names), ++ms));
+        }
+        const alias = below(3);
+        expected[names[alias] as string]?.push(++ms);
+        packets.push(edge.packet("DDATA/d", [{ alias, double: ms }], ms));
+      }
+      // The node commits some messages, and fails before its acknowledgements arrive.
+      const committed = below(packets.length + 1);
+      edge.client.send(...packets.slice(0, committed));
+      await edge.client.take(committed);
+      await edge.moveToNewNode();
+      const again = packets.slice(below(committed + 1));
+      edge.client.send(...again.map((packet) => ({ ...packet, dup: true })));
+      await edge.client.take(again.length);
+    }
+    const { _available, ...stored } = await valuesOf(edge);
+    expect(stored).toEqual(expected);
+    expect(_available).not.toContain(false);
+  },
+);
