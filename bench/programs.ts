@@ -70,6 +70,10 @@ export const BENCH: Script = {
       file: "bench/cluster/protocols.ts",
       description: "cost of writes by line protocol, MQTT, REST and /sql, relative to our client library",
     },
+    sparkplug: {
+      file: "bench/cluster/sparkplug.ts",
+      description: "cost of Sparkplug B, relative to JSON over MQTT, for 10 and 10,000 devices",
+    },
     sensors: {
       file: "bench/cluster/sensors.ts",
       description: "memory, CPU time and disk writes of an idle node, and with 200 MQTT sensors; needs root",

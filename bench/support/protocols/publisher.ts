@@ -11,7 +11,7 @@ export function connectPacketOf(clientId: string): Buffer {
   return Buffer.from(String.fromCharCode(0x10, rest.length) + rest, "latin1");
 }
 
-/** Both are ASCII, and together shorter than 16,000 bytes. */
+/** Both are in latin1, and together shorter than 16,000 bytes. */
 export interface Message {
   readonly topic: string;
   readonly payload: string;

@@ -15,6 +15,9 @@ export const JAVA_LIBRARIES = join(CACHE, "guides-java");
 /** Scripts that run in this directory can import the npm packages. */
 export const NODE_KIT = join(CACHE, "guides-node");
 
+/** Has sparkplug-client, and pysparkplug in `venv`. */
+export const SPARKPLUG_KIT = join(CACHE, "sparkplug");
+
 const NPM_PACKAGES = {
   "@influxdata/influxdb-client": "1.35.0",
   "@influxdata/influxdb3-client": "2.3.0",
@@ -51,6 +54,19 @@ const FETCHERS: Readonly<Record<string, () => Promise<void>>> = {
       await run("npm", ["install", "--ignore-scripts", "--omit=optional", "--no-audit"], { cwd: NODE_KIT });
     }),
 };
+
+/** These have a directory of their own, because they need older MQTT libraries than the guides. */
+export function fetchSparkplugKit(): Promise<void> {
+  const [npmPackage, pythonPackage] = ["sparkplug-client@3.2.4", "pysparkplug==0.6.1"];
+  return unlessInstalled("sparkplug", `${npmPackage} ${pythonPackage}`, async () => {
+    const options = { cwd: SPARKPLUG_KIT };
+    mkdirSync(SPARKPLUG_KIT, { recursive: true });
+    writeFileSync(join(SPARKPLUG_KIT, "package.json"), JSON.stringify({ private: true }));
+    await run("npm", ["install", "--ignore-scripts", "--no-audit", npmPackage], options);
+    await run("python3", ["-m", "venv", "venv"], options);
+    await run(join(SPARKPLUG_KIT, "venv/bin/python"), ["-m", "pip", "install", "--quiet", pythonPackage]);
+  });
+}
 
 async function unlessInstalled(kit: string, versions: string, install: () => Promise<void>): Promise<void> {
   const record = join(CACHE, `guides-${kit}.installed`);
