@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { Init, RawColumn, RawTablet as RawMessage } from "@ringtide/proto";
 import { bytesOf, type Column, hasBytes, seriesTypeNamed, type Times, typedAs, typeName } from "@ringtide/tsfile";
-import { arraysOf, type TabletInput } from "./tablet.ts";
+import { arraysOf, measurementOf, type TabletInput } from "./tablet.ts";
 import type { Precision } from "./time.ts";
 
 /** Rows of one device that the node will encode. Create it with `rawTabletFromArrays`. */
@@ -27,7 +27,7 @@ export class RawTablet {
 export function rawTabletFromArrays(input: TabletInput): RawTablet {
   const { times, values, madeFor } = arraysOf(input, input?.precision);
   const columns = input.columns.map(({ name, type }, i) => ({
-    ...rawColumn(name, values[i] as Column),
+    ...rawColumn(measurementOf(name), values[i] as Column),
     meaning: typedAs(seriesTypeNamed(type)).meaning ?? "",
   }));
   return new RawTablet(input.device, timeBytes(times), columns, madeFor);

@@ -1,4 +1,4 @@
-import { RingtideError, splitPath } from "@ringtide/common";
+import { isNode, plainNode, RingtideError, splitPath } from "@ringtide/common";
 import {
   batchOfRow,
   blobColumn,
@@ -139,9 +139,14 @@ export function tabletFromArrays(input: TabletInput): Tablet {
 /** Like `tabletFromArrays`, for a cluster whose precision is known. */
 export function tabletFor(input: TabletInput, precision: Precision | undefined): Tablet {
   const { times, values, madeFor } = arraysOf(input, precision);
-  const names = input.columns.map((column) => column.name);
+  const names = input.columns.map((column) => measurementOf(column.name));
   const types = input.columns.map(({ type }) => seriesTypeNamed(type));
   return new Tablet(input.device, names, [...tabletBatches(times, values)], madeFor, types);
+}
+
+/** A key that is a node of a path names that series. Any other, such as `PM2.5`, names the same series as in line protocol. */
+export function measurementOf(key: string): string {
+  return key === "" || isNode(key) ? key : plainNode(key);
 }
 
 /** Validates the input and returns its times and columns. `madeFor` is the precision if any time was converted. */
@@ -191,8 +196,9 @@ function checkColumns(device: string, rows: number, columns: readonly TabletColu
         "TABLET_SHAPE",
         `tablet of ${device}: column ${name} has ${values.length} values for ${rows} times`,
       );
-    if (names.has(name)) throw new RingtideError("TABLET_SHAPE", `tablet of ${device}: column ${name} occurs twice`);
-    names.add(name);
+    if (names.has(measurementOf(name)))
+      throw new RingtideError("TABLET_SHAPE", `tablet of ${device}: column ${name} occurs twice`);
+    names.add(measurementOf(name));
   }
 }
 

@@ -1,6 +1,13 @@
 import { sleep } from "@ringtide/common";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { connect, type RowWriter, type WriteFailure, type WriterOptions } from "../src/index.ts";
+import {
+  connect,
+  type RowWriter,
+  rawTabletFromArrays,
+  tabletFromArrays,
+  type WriteFailure,
+  type WriterOptions,
+} from "../src/index.ts";
 import { StoringNode } from "./storing-node.ts";
 import { runUntil, type VirtualPorts, virtualPorts } from "./virtual-time.ts";
 
@@ -39,6 +46,47 @@ async function start(
 /** The failures, for comparison: outcome, message, and the time of each row. */
 const shown = (failures: readonly WriteFailure[]) =>
   failures.map(({ outcome, error, rows }) => [outcome, error.message, rows.map(({ time }) => time)]);
+
+/** Keys with the names of their series. A key that is a node of a path keeps its name. */
+const KEYS = [
+  ["Volume Flow", '"Volume Flow"'],
+  ["PM2.5", '"PM2.5"'],
+  ["CO2 %", '"CO2 %25"'],
+  ["T (°C): in", '"T (°C)%3A in"'],
+  ['5" pipe\\\n', '"5"" pipe\\\\\\n"'],
+  ["*", '"*"'],
+  ['"a b"', '"a b"'],
+  ["50%", "50%"],
+] as const;
+
+it.for(KEYS)("stores the key %j as %s, also from tablets", async ([key, name]) => {
+  const { node, writer, failures } = await start({ types: { [key]: "INT32", [`root.a.e.${key}`]: "FLOAT" } });
+  for (const device of ["root.a.d", "root.a.e"]) void writer.write(device, 1, { [key]: 7 });
+  await writer.flush();
+  expect(failures).toEqual([]);
+  expect(Object.fromEntries(node.types)).toEqual({ [`root.a.d.${name}`]: "INT32", [`root.a.e.${name}`]: "FLOAT" });
+  const input = { device: "root.a.d", times: [1], columns: [{ name: key, type: "INT32", values: [7] }] } as const;
+  expect(tabletFromArrays(input).measurements).toEqual([name]);
+  expect(rawTabletFromArrays(input).message.columns?.[0]?.name).toBe(name);
+});
+
+it("learns the type of a series with such a key, and reports a failed row with its own keys", async () => {
+  const { node, writer, failures } = await start();
+  node.types.set('root.a.d."PM2.5"', "INT32");
+  for (const [time, value] of [1, 1.5].entries()) void writer.write("root.a.d", time, { "PM2.5": value });
+  await writer.flush();
+  expect(Object.fromEntries(node.points)).toEqual({ 'root.a.d."PM2.5" 0': 1 });
+  expect(failures.flatMap(({ rows }) => rows)).toEqual([{ device: "root.a.d", time: 1, values: { "PM2.5": 1.5 } }]);
+});
+
+it("takes both spellings of a key in different rows, but not in one", async () => {
+  const { node, writer, failures } = await start();
+  const rows: Record<string, number>[] = [{ "a b": 1 }, { '"a b"': 2 }, { "a b": 3, '"a b"': 4 }];
+  for (const [time, values] of rows.entries()) void writer.write("root.a.d", time, values);
+  await writer.flush();
+  expect([...node.points.values()]).toEqual([1, 2]);
+  expect(shown(failures)).toEqual([["failed", 'root.a.d."a b": two keys of a row name this series', [2]]]);
+});
 
 it("sends rows of many devices together, and infers the type of each value", async () => {
   const { node, writer, failures } = await start();
@@ -124,7 +172,7 @@ it("fails a row with an invalid value, names the series, and writes the other ro
       { ok: {} },
       "root.a.d.ok: a value must be a number, bigint, boolean, string or Uint8Array, not object",
     ],
-    ["root.a.d", { "a b": 1 }, 'root.a.d.a b: "a b" is not a valid series name'],
+    ["root.a.d", { "": 1 }, 'root.a.d.: "" is not a valid series name'],
     ["root.a.d", "ok" as unknown as Record<string, unknown>, "a row of root.a.d must have the form { name: value, … }"],
     [
       "root..d",

@@ -1,14 +1,6 @@
-import {
-  asRingtideError,
-  assert,
-  isNode,
-  MAX_PATH_LENGTH,
-  pathWeight,
-  RingtideError,
-  utf8Bytes,
-} from "@ringtide/common";
+import { asRingtideError, assert, MAX_PATH_LENGTH, pathWeight, RingtideError, utf8Bytes } from "@ringtide/common";
 import { MAX_BLOCK_COLUMNS, SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
-import { Tablet } from "../tablet.ts";
+import { measurementOf, Tablet } from "../tablet.ts";
 import { isDate, jsTime, type Precision, ticksOf } from "../time.ts";
 import { fitValue, fixedBytes, GatheredColumn, inferredType, mismatchError } from "./gathered-column.ts";
 
@@ -41,14 +33,14 @@ export interface DeviceFacts {
  */
 type Added = "added" | "empty" | "apart" | RingtideError;
 
-/** The values of a row, by measurement name. */
+/** The values of a row, by key. */
 export type Values = Readonly<Record<string, unknown>>;
 
 /** A batch of rows of one device that are sent together. Every column has a value in at least one row. */
 export class DeviceRows {
   readonly #facts: DeviceFacts;
   #columns: GatheredColumn[] = [];
-  readonly #byName = new Map<string, GatheredColumn>();
+  readonly #byKey = new Map<string, GatheredColumn>();
   #times: BigInt64Array;
   /** A view of `#times` as 32-bit halves, low half first, to store a number without allocating a bigint. */
   #halves: Int32Array;
@@ -93,13 +85,13 @@ export class DeviceRows {
     const textBytes = this.#textBytes;
     let next = 0;
     let isEmpty = true;
-    for (const name in values) {
+    for (const key in values) {
       // Rows of a device usually have the same names in the same order, so try the next column first.
       const guess = this.#columns[next++];
-      const value = values[name];
+      const value = values[key];
       if (value === null || value === undefined) continue;
-      const column = guess?.name === name ? guess : this.#byName.get(name);
-      const problem = column === undefined ? this.#begin(name, row, value) : this.#set(column, row, value);
+      const column = guess?.key === key ? guess : this.#byKey.get(key);
+      const problem = column === undefined ? this.#begin(key, row, value) : this.#set(column, row, value);
       if (problem !== undefined) {
         this.#undo(row, textBytes);
         return problem;
@@ -112,21 +104,24 @@ export class DeviceRows {
     return "added";
   }
 
-  #begin(name: string, row: number, value: unknown): "apart" | RingtideError | undefined {
+  #begin(key: string, row: number, value: unknown): "apart" | RingtideError | undefined {
+    const name = measurementOf(key);
     const path = `${this.device}.${name}`;
-    if (!isNode(name) || path.length > MAX_PATH_LENGTH)
-      return new RingtideError("PATH_INVALID", `${path}: ${JSON.stringify(name)} is not a valid series name`);
+    if (key === "" || path.length > MAX_PATH_LENGTH)
+      return new RingtideError("PATH_INVALID", `${path}: ${JSON.stringify(key)} is not a valid series name`);
+    if (name.startsWith('"') && this.#columns.some((column) => column.name === name))
+      return this.rows > 0 ? "apart" : new RingtideError("TABLET_SHAPE", `${path}: two keys of a row name this series`);
     const type = this.#facts.typeOf(name) ?? inferredType(value);
     if (type === undefined) return mismatchError(path, type, value);
     if (this.#columns.length === MAX_BLOCK_COLUMNS) {
       if (this.rows > 0) return "apart";
       return new RingtideError("TABLET_SHAPE", `a row of ${this.device} has more than ${MAX_BLOCK_COLUMNS} values`);
     }
-    const column = new GatheredColumn(name, type, this.#times.length);
+    const column = new GatheredColumn(key, name, type, this.#times.length);
     this.bytes += COLUMN_BYTES + fixedBytes(type, this.#times.length);
     this.#rowBytes += fixedBytes(type, 1);
     this.#columns.push(column);
-    this.#byName.set(name, column);
+    this.#byKey.set(key, column);
     return this.#set(column, row, value);
   }
 
@@ -171,8 +166,8 @@ export class DeviceRows {
     this.bytes -= this.#textBytes - textBytes;
     this.#textBytes = textBytes;
     for (const column of this.#columns) column.unset(row);
-    for (const { name, type } of this.#columns.filter(({ count }) => count === 0)) {
-      this.#byName.delete(name);
+    for (const { key, type } of this.#columns.filter(({ count }) => count === 0)) {
+      this.#byKey.delete(key);
       this.bytes -= COLUMN_BYTES + fixedBytes(type, this.#times.length);
       this.#rowBytes -= fixedBytes(type, 1);
     }
@@ -210,7 +205,7 @@ export class DeviceRows {
     const entries: [string, Value | Uint8Array][] = [];
     for (const column of this.#columns) {
       const value = column.valueAt(row);
-      if (value !== undefined) entries.push([column.name, value]);
+      if (value !== undefined) entries.push([column.key, value]);
     }
     return Object.fromEntries(entries);
   }

@@ -120,6 +120,9 @@ type Fixed = Exclude<ColumnValues, { type: BytesType }>;
 
 /** Buffers the values of one series, row by row. The presence bitmap is allocated at the first missing value. */
 export class GatheredColumn {
+  /** The key in the caller's rows. */
+  readonly key: string;
+  /** The last node of the series' path. */
   readonly name: string;
   readonly type: SeriesType;
   /** Number of rows that have a value. */
@@ -130,7 +133,8 @@ export class GatheredColumn {
   /** One bit per row. Undefined while exactly the first `count` rows have a value. */
   #present: Uint8Array | undefined;
 
-  constructor(name: string, type: SeriesType, capacity: number) {
+  constructor(key: string, name: string, type: SeriesType, capacity: number) {
+    this.key = key;
     this.name = name;
     this.type = type;
     const stored = bufferedType(type);

@@ -1,6 +1,14 @@
-import { asRingtideError, type Deferred, deferred, pathWeight, RingtideError, splitPath } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Deferred,
+  deferred,
+  nameOfPlainNode,
+  pathWeight,
+  RingtideError,
+  splitPath,
+} from "@ringtide/common";
 import { SeriesType, type SeriesTypeName, widensTo } from "@ringtide/tsfile";
-import type { Tablet } from "../tablet.ts";
+import { measurementOf, type Tablet } from "../tablet.ts";
 import { dateOf, type Precision } from "../time.ts";
 import { addRow, type DeviceFacts, DeviceRows, type Values } from "./device-rows.ts";
 
@@ -186,7 +194,12 @@ class DeviceQueue implements DeviceFacts {
   /** Returns the type that the caller declared. If the existing series has another type, its values are rejected. */
   declaredType(name: string): SeriesType | undefined {
     const { types } = this.#settings;
-    return types.size === 0 ? undefined : (types.get(`${this.device}.${name}`) ?? types.get(name));
+    if (types.size === 0) return undefined;
+    const key = name.startsWith('"') ? nameOfPlainNode(name) : name;
+    // A name with needless quotes is another series than the name without them.
+    const spellings = measurementOf(key) === name ? [name, key] : [name];
+    const paths = spellings.map((spelling) => `${this.device}.${spelling}`);
+    return [...paths, ...spellings].map((spelling) => types.get(spelling)).find((type) => type !== undefined);
   }
 
   typeOf(name: string): SeriesType | undefined {
