@@ -71,7 +71,7 @@ export { RawTablet, rawTabletFromArrays } from "./raw-tablet.ts";
 export { beginRemoval, type Removal } from "./removal.ts";
 export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, ResultValue, Row } from "./result.ts";
 export type { ClusterInfo, ExecuteOptions, InsertOptions, Session, WatchOptions } from "./session.ts";
-export { type SqlParameter, type SqlStatement, sql } from "./sql.ts";
+export { type SqlParameter, type SqlParameters, type SqlStatement, sql } from "./sql.ts";
 export type { Change, ChangeBatch, ChangedRow, SubscribeOptions } from "./subscribe.ts";
 export { Tablet, type TabletColumn, type TabletInput, type Times, tabletFromArrays, type Values } from "./tablet.ts";
 export type { Precision, TimeInput, TimeUnit } from "./time.ts";

@@ -48,6 +48,8 @@ export class NodeLink {
   readonly monitor: NodeMonitor<NodeLink>;
   /** Whether the node accepts unencoded single rows, as it reported when the session was last opened there. */
   takesPlainRows = false;
+  /** Whether the node binds parameters. One of 0.6.0 does not. */
+  takesParams = false;
   readonly #inserts: Connection;
   readonly #settings: LinkSettings;
   readonly #clusterCheck: ClusterCheck;
@@ -119,6 +121,7 @@ export class NodeLink {
       throw error;
     }
     this.takesPlainRows = opened.takesPlainRows;
+    this.takesParams = opened.takesParams;
     this.#isOpen = true;
     return opened;
   }

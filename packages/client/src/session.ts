@@ -20,15 +20,15 @@ import { Result, ResultReader, type RunningStatement } from "./result.ts";
 import { completeOrRepeat } from "./result-failover.ts";
 import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
-import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
+import { type PreparedSql, prepareSql, type SqlParameters, type SqlStatement } from "./sql.ts";
 import { type ChangeBatch, changeBatches, type SubscribeOptions } from "./subscribe.ts";
 import { type Precision, precisionOf } from "./time.ts";
 import { type WatchEvent, watchEvents } from "./watch.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
 
 export interface ExecuteOptions {
-  /** One value for each `?` outside strings and comments. Values are never interpreted as SQL. */
-  readonly parameters?: readonly SqlParameter[];
+  /** The values of each `?` or `$name` outside strings and comments. They are never interpreted as SQL. */
+  readonly parameters?: SqlParameters;
   /** Timeout of the statement. Default: the node's `query_timeout_ms`. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
@@ -66,7 +66,7 @@ export interface SessionSettings extends LinkSettings {
 }
 
 interface SentStatement {
-  readonly sql: string;
+  readonly sql: PreparedSql;
   readonly statementId: number;
   readonly options: ExecuteOptions;
   readonly isRead: boolean;
@@ -149,9 +149,13 @@ export class Session {
    * ```
    */
   async execute(statement: string | SqlStatement, options: ExecuteOptions = {}): Promise<Result> {
+    return await this.#execute(prepareSql(statement, options.parameters, this.#precision), options);
+  }
+
+  async #execute(sql: PreparedSql, options: ExecuteOptions): Promise<Result> {
     const policy = this.#policy(options.signal);
-    const sql = this.#bound(statement, options.parameters);
-    const isRead = onlyReads(sql);
+    const { text } = sql;
+    const isRead = onlyReads(text);
     const sequence = isRead ? 0 : this.#sequences.next();
     const deadline = options.timeoutMs ? new Deadline(policy.clock, options.timeoutMs) : undefined;
     const ask = (link: NodeLink) => {
@@ -167,14 +171,14 @@ export class Session {
         preferred: () => undefined,
         // Nodes reject some retries of SELECT INTO, so mark it as a retry only if it may have taken effect.
         attempt: (link, retry, isOpen) =>
-          this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
+          this.#statement(link, sql, options, sequence, READS.test(text) ? isOpen : retry),
         hasEffect: !isRead,
         // Two runs of SELECT INTO could read different rows and overwrite each other. The activation of a template,
         // ALTER DEVICE, UNDO and PURGE are not deduplicated, so a late first attempt could undo the next statement.
         mayOverlap:
           isRead ||
-          INSERTS.test(sql) ||
-          !(hasInto(sql) || hasNoTimeLimit(sql) || /\b(?:template|alter\s+device)\b/i.test(sql)),
+          INSERTS.test(text) ||
+          !(hasInto(text) || hasNoTimeLimit(text) || /\b(?:template|alter\s+device)\b/i.test(text)),
       });
       const { outcome } = hasFallenBack(first) ? await newestAnswer(first, { ...policy, ask, deadline }) : first;
       if (outcome instanceof RingtideError) throw outcome;
@@ -195,10 +199,18 @@ export class Session {
   watch(statement: string | SqlStatement, options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
     const { parameters, everyMs, signal, ...others } = options;
     const { clock } = this.#policy(signal);
-    const sql = this.#bound(statement, parameters);
-    const execute = (ofQuery: AbortSignal): Promise<Result> => this.execute(sql, { ...others, signal: ofQuery });
+    const sql = prepareSql(statement, parameters, this.#precision);
+    const execute = (ofQuery: AbortSignal): Promise<Result> => this.#execute(sql, { ...others, signal: ofQuery });
     const notesFallback = options.consistency !== "weak";
-    return watchEvents({ sql, everyMs, signal, notesFallback, clock, sessionClosed: this.#endWatches.signal, execute });
+    return watchEvents({
+      sql: sql.text,
+      everyMs,
+      signal,
+      notesFallback,
+      clock,
+      sessionClosed: this.#endWatches.signal,
+      execute,
+    });
   }
 
   /**
@@ -216,28 +228,29 @@ export class Session {
     return changeBatches({ ...options, name, session, id: randomId(random), policy, sessionClosed });
   }
 
-  #bound(statement: string | SqlStatement, parameters: readonly SqlParameter[] | undefined): string {
-    if (statement instanceof SqlStatement) return bindStatement(statement, this.#precision);
-    return parameters === undefined ? statement : bindText(statement, parameters, this.#precision);
-  }
-
   get #precision(): Precision {
     return precisionOf(this.cluster.precision);
   }
 
-  #statement(link: NodeLink, sql: string, options: ExecuteOptions, sequence: number, retry: boolean): Attempt<Answer> {
+  #statement(
+    link: NodeLink,
+    sql: PreparedSql,
+    options: ExecuteOptions,
+    sequence: number,
+    retry: boolean,
+  ): Attempt<Answer> {
     const statementId = ++this.#lastStatement;
-    const isUnlimited = hasNoTimeLimit(sql);
+    const isUnlimited = hasNoTimeLimit(sql.text);
     const timeoutMs = isUnlimited ? 0 : (options.timeoutMs ?? 0);
     const { session, clock } = this.#settings;
-    const last = this.#lastNames.ask(sql);
+    const last = this.#lastNames.ask(sql.text);
     const request = encodeMessage(ExecuteRequest, {
       session,
       sequence,
       acknowledged: this.#sequences.acknowledged,
       retry: retry && sequence > 0,
       statementId,
-      sql,
+      ...((link.takesParams && sql.unbound) || { sql: sql.text }),
       timeoutMs,
       consistency: options.consistency ?? "",
       encoderVersion: NEWEST_ENCODER_VERSION,
@@ -262,7 +275,7 @@ export class Session {
       try {
         const beginning = await reader.begin(last);
         const running = this.#running(link, { sql, statementId, options, isRead: sequence === 0 }, late);
-        const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, running);
+        const outcome = new Result(beginning, reader, { sql: sql.text, precision: this.#precision }, running);
         return { link, outcome, fallback: beginning.header.fallback, discard: () => reader.close() };
       } catch (error) {
         return answerOfError(link, error);
@@ -286,9 +299,7 @@ export class Session {
         cancelled.signal,
         ...(options.signal === undefined ? [] : [options.signal]),
       ]);
-      // The parameters are already part of the text.
-      const { parameters: _, ...others } = options;
-      return this.execute(sql, { ...others, signal });
+      return this.#execute(sql, { ...options, signal });
     };
     return {
       async cancel() {

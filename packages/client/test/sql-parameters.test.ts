@@ -1,12 +1,26 @@
-import { hasCode, quotedNode, RingtideError } from "@ringtide/common";
+import { bindParameters, hasCode, parametersOfJson, parseExactJson, quotedNode, RingtideError } from "@ringtide/common";
 import { KEYWORDS, literalIn, type ParseOptions, parse, type Statement } from "@ringtide/sql";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type SqlParameter, sql } from "../src/index.ts";
-import { bindStatement, bindText } from "../src/sql.ts";
+import { type Precision, type SqlParameter, type SqlParameters, type SqlStatement, sql } from "../src/index.ts";
+import { prepareSql } from "../src/sql.ts";
 
 const MS: ParseOptions = { precision: "ms", zone: "Z" };
 const RUNS = { numRuns: 500 };
+
+/** Returns the text for a node of 0.6.0. A later node must arrive at the same from the values that it gets. */
+function bindText(
+  statement: string | SqlStatement,
+  parameters: SqlParameters | undefined,
+  precision: Precision,
+): string {
+  const { text, unbound = { sql: "", params: "[]" } } = prepareSql(statement, parameters, precision);
+  expect(bindParameters(unbound.sql, parametersOfJson(parseExactJson(unbound.params))).sql).toBe(text);
+  return text;
+}
+
+const bindStatement = (statement: SqlStatement, precision: Precision): string =>
+  bindText(statement, undefined, precision);
 
 /** Strings that could end a value or start another token if they were not escaped. */
 const NASTY = fc.oneof(
@@ -121,8 +135,19 @@ describe("a value as parameter", () => {
     expect(() => bindText("s IN (?)", [[]], "ms")).toThrow("parameter 1 of the statement: it is an empty list");
   });
 
+  it("may have a name, be a duration, and follow an operator", () => {
+    expect(bindText("time > now()-$d AND s = 1-$n", { d: sql.duration("1h"), n: -5 }, "ms")).toBe(
+      "time > now()- 1h AND s = 1- -5",
+    );
+    expect(() => sql.duration("1h OR 1 = 1")).toThrow("invalid duration");
+  });
+
+  it("is spelled out if there are more than a node takes", () => {
+    expect(prepareSql("?", [Array<number>(70_000).fill(1)], "ms")).toEqual({ text: Array(70_000).fill(1).join(", ") });
+  });
+
   it("is refused where it touches other text, or has no form in SQL", () => {
-    for (const text of ["s = -?", "s = 'a'?", "s = ?'a'", "s = x?", "s = ??", "root.a.?"])
+    for (const text of ["s = 'a'?", "s = ?'a'", "s = x?", "s = ??", "root.a.?"])
       expect(() => bindText(text, Array(text.split("?").length - 1).fill(-5), "ms"), text).toThrow(
         "must be separated by a space",
       );

@@ -11,6 +11,7 @@ export { AUTOGEN, databasePath, policyOfPath, splitBucket, tenantOf } from "./da
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
 export { requireExactCopy } from "./exact-copy.ts";
+export { isJsonObject, JsonNumber, parseExactJson } from "./exact-json.ts";
 export { type Feature, supports, upgradeRequired } from "./features.ts";
 export { isForbiddenOnWindows } from "./file-names.ts";
 export { createInlineCompute } from "./inline-compute.ts";
@@ -39,8 +40,26 @@ export {
 } from "./retention-policies.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
+export {
+  type BoundSql,
+  type BoundValue,
+  bindParameters,
+  questionMarksIn,
+} from "./sql-binding.ts";
 export { hasSeparator, skipInName, withQuotedEnd } from "./sql-names.ts";
 export { endOfQuoted, firstWordOf, hasInto, SqlScanner, skipBlank, trimSql } from "./sql-text.ts";
+export {
+  countValues,
+  jsonOfParameters,
+  MAX_PARAMETER_VALUES,
+  MAX_STATEMENT_LENGTH,
+  mapParameters,
+  type ParameterValues,
+  parameterName,
+  parametersOfJson,
+  SqlValue,
+  type SqlValueKind,
+} from "./sql-values.ts";
 export * from "./steps.ts";
 export { decoderFor } from "./text-decoder.ts";
 export * from "./time.ts";

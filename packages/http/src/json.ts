@@ -2,6 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { MAX_JSON_CONTAINERS, MAX_JSON_DEPTH } from "./limits.ts";
 
 const QUOTE = 0x22;
+const COMMA = 0x2c;
 const BACKSLASH = 0x5c;
 /** Setting this bit turns `[` into `{`, and `]` into `}`. */
 const BRACE_BIT = 0x20;
@@ -15,6 +16,13 @@ export class JsonShape {
   #isInString = false;
   /** 1 if the previous chunk ended with the backslash of an escape. */
   #skip = 0;
+  #items = 0;
+  readonly #maxItems: number;
+
+  /** `maxItems` limits the arrays, objects and commas together. */
+  constructor(maxItems = Number.POSITIVE_INFINITY) {
+    this.#maxItems = maxItems;
+  }
 
   check(bytes: Uint8Array): void {
     let at = this.#skip;
@@ -24,7 +32,10 @@ export class JsonShape {
       else if (this.#isInString) at += byte === BACKSLASH ? 1 : 0;
       else if ((byte | BRACE_BIT) === OPEN) this.#open();
       else if ((byte | BRACE_BIT) === CLOSE) this.#depth--;
+      else if (byte === COMMA) this.#items++;
     }
+    if (this.#items + this.#containers > this.#maxItems)
+      throw new RingtideError("REQUEST_INVALID", "the JSON has too many values: send them in several requests");
     this.#skip = at - bytes.length;
   }
 

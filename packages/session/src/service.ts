@@ -1,5 +1,5 @@
 import { type ExpiredRows, ROOT_USER, type Served, type Written } from "@ringtide/cluster";
-import { Pacer, type RequestId, type Timer } from "@ringtide/common";
+import { type BoundSql, Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 import type { ParsedStatement, Statement } from "@ringtide/sql";
 import { Guard } from "./access/guard.ts";
@@ -253,8 +253,8 @@ export class SessionService {
   }
 
   /** The series that exist may decide what a name means. `request` has the limits for looking them up. */
-  parse(session: Session, sql: string, request?: LookupLimits): Promise<Statement> {
-    return this.#typed.parse(session, sql, request);
+  parse(session: Session, sql: string | BoundSql, request?: LookupLimits): Promise<Statement> {
+    return this.#typed.parse(session, typeof sql === "string" ? { sql, bound: [] } : sql, request);
   }
 
   /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */

@@ -1,6 +1,6 @@
 /* Parses the statements that users type. Where a text has several readings, the series that the user may read decide. */
 
-import { inPolicy, Pacer, PathPattern } from "@ringtide/common";
+import { type BoundSql, inPolicy, Pacer, PathPattern } from "@ringtide/common";
 import { findMatchingPatterns, PlainNames, parseWithCatalog } from "@ringtide/query";
 import {
   type AmbiguousNames,
@@ -46,24 +46,27 @@ export class TypedStatements {
   }
 
   /** Without a request, lookups read at `mid`, so that they fail only if the statement would at any level. */
-  parse(session: Session, sql: string, request: LookupLimits = { consistency: "mid" }): Promise<ParsedStatement> {
-    const text = mayHaveAmbiguousQuotes(sql) ? undefined : splitText(`${session.dialect.name} ${session.zone}`, sql);
+  parse(session: Session, typed: BoundSql, request: LookupLimits = { consistency: "mid" }): Promise<ParsedStatement> {
+    const { sql, bound } = typed;
+    const text = mayHaveAmbiguousQuotes(sql)
+      ? undefined
+      : splitText(`${session.dialect.name} ${session.zone}`, sql, bound);
     const prepared = text && this.#prepared.get(text);
-    return prepared === undefined ? this.#parseText(session, sql, text, request) : Promise.resolve(prepared);
+    return prepared === undefined ? this.#parseText(session, typed, text, request) : Promise.resolve(prepared);
   }
 
   /** Only a statement with one reading is prepared, because the others depend on the user and on the series that exist. */
   async #parseText(
     session: Session,
-    sql: string,
+    typed: BoundSql,
     text: SplitText | undefined,
     request: LookupLimits,
   ): Promise<ParsedStatement> {
-    const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(sql);
-    const names = isAmbiguous ? await findNamesInTurns(sql, this.#options) : undefined;
-    if (names !== undefined) return await this.#parseWithCatalog(session, sql, names, request);
-    if (text === undefined) return await this.#parseQuotes(session, sql);
-    return this.#prepared.parse(text, this.#optionsFor(session));
+    const isAmbiguous = session.dialect.syntax.refusesAmbiguity && mayHaveAmbiguousNames(typed.sql);
+    const names = isAmbiguous ? await findNamesInTurns(typed, this.#options) : undefined;
+    if (names !== undefined) return await this.#parseWithCatalog(session, typed, names, request);
+    if (text === undefined) return await this.#parseQuotes(session, typed);
+    return this.#prepared.parse(text, { ...this.#optionsFor(session), bound: typed.bound });
   }
 
   #optionsFor({ zone, dialect }: Session): ParseOptions {
@@ -73,13 +76,14 @@ export class TypedStatements {
 
   async #parseWithCatalog(
     session: Session,
-    sql: string,
+    { sql, bound }: BoundSql,
     names: AmbiguousNames,
     request: LookupLimits,
   ): Promise<ParsedStatement> {
     const limits: LookupLimits = names.use === "query" ? request : { ...request, consistency: "strong" };
     return await parseWithCatalog(sql, names, {
-      parse: (text, seriesInQuotes) => this.#parseQuotes(session, text, seriesInQuotes),
+      parse: (spaced, seriesInQuotes) =>
+        this.#parseQuotes(session, { sql: spaced.text, bound: spaced.moved(bound) }, seriesInQuotes),
       matching: (patterns) => this.#matching(session, sql, patterns, limits),
       plainNames: this.#plainNames,
       user: session.principal.name,
@@ -87,9 +91,13 @@ export class TypedStatements {
     });
   }
 
-  #parseQuotes(session: Session, sql: string, seriesInQuotes?: readonly number[]): Promise<ParsedStatement> {
+  #parseQuotes(
+    session: Session,
+    { sql, bound }: BoundSql,
+    seriesInQuotes?: readonly number[],
+  ): Promise<ParsedStatement> {
     const { dialect } = session;
-    const options: ParseOptions = { ...this.#optionsFor(session), seriesInQuotes };
+    const options: ParseOptions = { ...this.#optionsFor(session), seriesInQuotes, bound };
     if (!mayHaveAmbiguousQuotes(sql)) return parseInTurns(sql, options, this.#options);
     return namesOrTexts(sql, {
       parse: (resolvesQuotedNames) => {

@@ -1,4 +1,4 @@
-import { type Clock, type Compute, type ComputeTask, Pacer } from "@ringtide/common";
+import { type BoundSql, type Clock, type Compute, type ComputeTask, Pacer } from "@ringtide/common";
 import type { ParseOptions, Statement } from "./ast/ast.ts";
 import { bytesOfTree, treeOfBytes } from "./ast/tree-bytes.ts";
 import { type AmbiguousNames, findAmbiguousNames } from "./grammar/ambiguous-names.ts";
@@ -37,14 +37,19 @@ export async function parseInTurns(
   return (await treeOfBytes(bytes, new Pacer(clock))) as Statement;
 }
 
-const FIND_NAMES: ComputeTask<string, Uint8Array> = { module: import.meta.url, name: "findNamesToBytes" };
+const FIND_NAMES: ComputeTask<BoundSql, Uint8Array> = { module: import.meta.url, name: "findNamesToBytes" };
 
-export function findNamesToBytes(sql: string): Uint8Array {
-  return bytesOfTree(findAmbiguousNames(sql));
+export function findNamesToBytes({ sql, bound }: BoundSql): Uint8Array {
+  return bytesOfTree(findAmbiguousNames(sql, bound));
 }
 
 /** Like `findAmbiguousNames`, but does not block the event loop for long. */
-export async function findNamesInTurns(sql: string, { compute, clock }: Threads): Promise<AmbiguousNames | undefined> {
-  if (sql.length <= LONG_STATEMENT) return findAmbiguousNames(sql);
-  return (await treeOfBytes(await compute.run(FIND_NAMES, sql), new Pacer(clock))) as AmbiguousNames | undefined;
+export async function findNamesInTurns(
+  { sql, bound }: BoundSql,
+  { compute, clock }: Threads,
+): Promise<AmbiguousNames | undefined> {
+  if (sql.length <= LONG_STATEMENT) return findAmbiguousNames(sql, bound);
+  return (await treeOfBytes(await compute.run(FIND_NAMES, { sql, bound }), new Pacer(clock))) as
+    | AmbiguousNames
+    | undefined;
 }

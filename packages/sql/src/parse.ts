@@ -1,6 +1,7 @@
-import { hasSeparator, RingtideError } from "@ringtide/common";
+import { hasSeparator, MAX_STATEMENT_LENGTH, RingtideError } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.ts";
+import { isBoundName } from "./grammar/bound-values.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { loadGrammar } from "./grammar/grammar.ts";
 import { placeOf } from "./grammar/operand.ts";
@@ -14,7 +15,6 @@ import {
   Fault,
   K,
   lengthOf,
-  MAX_STATEMENT_LENGTH,
   Percent,
   quote,
   RootPath,
@@ -61,6 +61,7 @@ function parseWith(read: Read, sql: string, options: ParseOptions): ParsedStatem
   try {
     if (sql.length > MAX_STATEMENT_LENGTH) throw tooLong(sql);
     const statement = read(sql, options);
+    if (options.bound?.length) requireSameAsText(sql, statement, options);
     // A table scan backquotes every field, and must find the series `level` in clusters of any age.
     const isTableScan = statement.kind === "select" && statement.rowMarker !== undefined;
     return isTableScan && options.quotesKeywords ? parse(sql, { ...options, quotesKeywords: false }) : statement;
@@ -71,17 +72,41 @@ function parseWith(read: Read, sql: string, options: ParseOptions): ParsedStatem
     const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax) : undefined;
     const mayQuote = options.checksTimes === true && withoutPasswords(sql, syntax) === sql;
     const fault = refusal ?? (mayQuote ? withAdviceOnDate(sql, error) : error);
-    throw explain(...withoutPasswordsIn(sql, fault, syntax));
+    throw explain(...withoutPasswordsIn(sql, withAdviceOnString(fault, options), syntax));
   }
+}
+
+/** Names and durations are strings in most programs, but a string parameter is a text. */
+function withAdviceOnString(fault: Fault, { bound = [] }: ParseOptions): Fault {
+  const { code, place, message, expected, broken } = fault;
+  const isAtString = bound.some(
+    ({ kind, offset }) => kind === "string" && offset >= place.offset && offset < place.offset + place.length,
+  );
+  if (!isAtString || (code !== "SQL_SYNTAX" && code !== "SQL_SEMANTIC")) return fault;
+  const advice = "A string parameter is a text: pass a name as an identifier, and a length of time as a duration";
+  return new Fault(code, place, `${message}. ${advice}`, expected, broken);
+}
+
+/** Continuous queries and alerts are stored as text, so that must mean the same as the statement with its parameters. */
+function requireSameAsText(sql: string, statement: ParsedStatement, { bound = [], ...options }: ParseOptions): void {
+  if (statement.kind !== "createAlert" && statement.kind !== "createContinuousQuery") return;
+  const asText = orFault(() => parseTyped(sql, options));
+  if (!(asText instanceof Fault) && jsonOfTree(asText) === jsonOfTree(statement)) return;
+  const { offset = 0, length = 1 } = bound.find(isBoundName) ?? {};
+  const message =
+    "a stored statement would read a parameter as a keyword or a text: write that name into the statement, in backquotes";
+  throw new Fault("SQL_SEMANTIC", { offset, length }, message);
+}
+
+function jsonOfTree(statement: ParsedStatement): string {
+  return JSON.stringify(statement, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
 }
 
 /** True if a valid statement depends on `Syntax.resolvesQuotedNames`, which must then be stored with its text. */
 export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
   if (!/["`]/.test(sql)) return false;
-  const treeWith = (resolvesQuotedNames: boolean): string => {
-    const statement = parse(sql, { ...options, syntax: { ...(options.syntax ?? OWN_SYNTAX), resolvesQuotedNames } });
-    return JSON.stringify(statement, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
-  };
+  const treeWith = (resolvesQuotedNames: boolean): string =>
+    jsonOfTree(parse(sql, { ...options, syntax: { ...(options.syntax ?? OWN_SYNTAX), resolvesQuotedNames } }));
   try {
     return treeWith(true) !== treeWith(false);
   } catch (error) {
@@ -99,7 +124,12 @@ function parseTyped(sql: string, options: ParseOptions & ScanOptions): ParsedSta
   checkNames(sql, statement, tokens, joined);
   const [first] = joined;
   if (statement.kind === "createAlert" || statement.kind === "createContinuousQuery")
-    requireSameWhenStored(sql, tokens, options, statement.kind === "createAlert" || first !== undefined);
+    requireSameWhenStored(
+      sql,
+      tokens,
+      { ...options, bound: undefined },
+      statement.kind === "createAlert" || first !== undefined,
+    );
   if (first === undefined) return statement;
   return { ...statement, ambiguity: { note: noteOn(sql, joined), hint: hintOn(first) } };
 }

@@ -1,4 +1,4 @@
-import { hasWildcard, isNode, RingtideError } from "@ringtide/common";
+import { type BoundValue, hasWildcard, isNode, RingtideError } from "@ringtide/common";
 import type { Place } from "./ast/ast.ts";
 import { findAmbiguousNames } from "./grammar/ambiguous-names.ts";
 import { readingsOf, spacesOf } from "./grammar/name-operators.ts";
@@ -26,6 +26,12 @@ export class SpacedText {
       while ((this.#spaces[before] ?? Number.POSITIVE_INFINITY) <= offset) before++;
       return offset + before;
     });
+  }
+
+  /** Moves the values of the typed text's parameters to their places in `text`. */
+  moved(bound: readonly BoundValue[]): readonly BoundValue[] {
+    const offsets = this.offsetsOf(bound.map(({ offset }) => offset));
+    return bound.map((value, at) => ({ ...value, offset: offsets[at] as number }));
   }
 
   /** Converts an error of parsing `text`. */

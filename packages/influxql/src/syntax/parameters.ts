@@ -1,21 +1,12 @@
 /* Reads `params`, the JSON object with the values of bound parameters. A value becomes one token, whatever it contains. */
 
-import { RingtideError, utf8Bytes } from "@ringtide/common";
+import { isJsonObject, JsonNumber, parseExactJson, RingtideError, utf8Bytes } from "@ringtide/common";
 import { JsonShape, whyNotJson } from "@ringtide/http";
 import { shown } from "./errors.ts";
 import type { Parameters } from "./tokens.ts";
 
 /** `JSON.parse` cannot be interrupted, and is slow with a reviver. */
 const MAX_LENGTH = 131_072;
-
-/** A number as it was written, because a double would round a time in nanoseconds. */
-class Digits {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
 
 /** InfluxDB 1.8 added values such as `{"identifier": "cpu"}`. These are the tokens for those that hold a string. */
 const KINDS: ReadonlyMap<string, string> = new Map([
@@ -29,14 +20,12 @@ export function parseParameters(json: string): Parameters {
   new JsonShape().check(utf8Bytes(json));
   let values: unknown;
   try {
-    values = JSON.parse(json, (_, value: unknown, context?: { readonly source?: string }) =>
-      typeof value === "number" ? new Digits(context?.source ?? String(value)) : value,
-    );
+    values = parseExactJson(json);
   } catch (error) {
     throw invalid(whyNotJson(error));
   }
   if (values === null) return new Map();
-  if (!isObject(values)) throw invalid("params must be a JSON object");
+  if (!isJsonObject(values)) throw invalid("params must be a JSON object");
   const given = Object.entries(values).filter(([, value]) => value !== null);
   return new Map(given.map(([name, value]) => [name, tokenOf(name, value)]));
 }
@@ -44,21 +33,17 @@ export function parseParameters(json: string): Parameters {
 function tokenOf(name: string, value: unknown): { readonly kind: string; readonly text: string } {
   if (typeof value === "string") return { kind: "string", text: value.toWellFormed() };
   if (typeof value === "boolean") return { kind: value ? "TRUE" : "FALSE", text: "" };
-  if (value instanceof Digits) return { kind: /[.e]/i.test(value.text) ? "number" : "integer", text: value.text };
-  const [[type, inner] = ["", undefined], ...others] = isObject(value) ? Object.entries(value) : [];
+  if (value instanceof JsonNumber) return { kind: value.isInteger ? "integer" : "number", text: value.text };
+  const [[type, inner] = ["", undefined], ...others] = isJsonObject(value) ? Object.entries(value) : [];
   const kind = KINDS.get(type);
   if (others.length === 0 && kind !== undefined && typeof inner === "string")
     return { kind, text: inner.toWellFormed() };
-  if (others.length === 0 && inner instanceof Digits) {
+  if (others.length === 0 && inner instanceof JsonNumber) {
     if (type === "float" || type === "number") return { kind: "number", text: inner.text };
     if (type === "int" || type === "integer") return tokenOf(name, inner);
     if (type === "duration") return { kind: type, text: `${inner.text}ns` };
   }
   throw invalid(`unable to bind parameter ${shown(name)}: use a string, a number or a boolean`);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Digits);
 }
 
 function invalid(problem: string): RingtideError {

@@ -390,6 +390,7 @@ export const ringtide = $root.ringtide = (() => {
             OpenSessionResponse.prototype.protocol = 0;
             OpenSessionResponse.prototype.nodes = $util.emptyArray;
             OpenSessionResponse.prototype.takesPlainRows = false;
+            OpenSessionResponse.prototype.takesParams = false;
 
             OpenSessionResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -423,6 +424,8 @@ export const ringtide = $root.ringtide = (() => {
                         $root.ringtide.v1.NodeAddress.encode(message.nodes[i], writer.uint32(90).fork(), _depth + 1).ldelim();
                 if (message.takesPlainRows != null && $Object.hasOwnProperty.call(message, "takesPlainRows") && message.takesPlainRows !== false)
                     writer.uint32(96).bool(message.takesPlainRows);
+                if (message.takesParams != null && $Object.hasOwnProperty.call(message, "takesParams") && message.takesParams !== false)
+                    writer.uint32(104).bool(message.takesParams);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -558,6 +561,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.takesPlainRows = value;
                             else
                                 delete message.takesPlainRows;
+                            continue;
+                        }
+                    case 13: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesParams = value;
+                            else
+                                delete message.takesParams;
                             continue;
                         }
                     }
@@ -753,6 +765,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.takesHints = false;
             ExecuteRequest.prototype.namesOmittedPolicies = false;
             ExecuteRequest.prototype.wantsSummary = false;
+            ExecuteRequest.prototype.params = "";
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -793,6 +806,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(120).bool(message.namesOmittedPolicies);
                 if (message.wantsSummary != null && $Object.hasOwnProperty.call(message, "wantsSummary") && message.wantsSummary !== false)
                     writer.uint32(128).bool(message.wantsSummary);
+                if (message.params != null && $Object.hasOwnProperty.call(message, "params") && message.params !== "")
+                    writer.uint32(138).string(message.params);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -968,6 +983,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.wantsSummary = value;
                             else
                                 delete message.wantsSummary;
+                            continue;
+                        }
+                    case 17: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.params = value;
+                            else
+                                delete message.params;
                             continue;
                         }
                     }

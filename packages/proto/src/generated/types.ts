@@ -50,6 +50,8 @@ export interface OpenSessionResponse {
   readonly nodes: readonly NodeAddress[];
   /** True if single rows may be sent as `plain_rows` in an InsertRequest. */
   readonly takesPlainRows: boolean;
+  /** True if an ExecuteRequest may have `params`. */
+  readonly takesParams: boolean;
 }
 export const OpenSessionResponse: MessageType<OpenSessionResponse> = messageType("OpenSessionResponse", ringtide.v1["OpenSessionResponse"] as never);
 
@@ -93,6 +95,8 @@ export interface ExecuteRequest {
   readonly namesOmittedPolicies: boolean;
   /** Asks for `summary` in ExecuteDone. A deletion of points then counts them first, for up to two seconds. */
   readonly wantsSummary: boolean;
+  /** The values of the placeholders in `sql`, in JSON, as `params` of /sql has them. "" if it has no placeholders. */
+  readonly params: string;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 

@@ -23,7 +23,7 @@ import type { PlainNames } from "./plain-names.ts";
 
 export interface NameContext {
   /** Parses a statement with `ParseOptions.seriesInQuotes`. */
-  readonly parse: (sql: string, seriesInQuotes: readonly number[]) => ParsedStatement | Promise<ParsedStatement>;
+  readonly parse: (spaced: SpacedText, seriesInQuotes: readonly number[]) => ParsedStatement | Promise<ParsedStatement>;
   readonly matching: MatchingPatterns;
   readonly pacer: Pacer;
   readonly plainNames: PlainNames;
@@ -225,7 +225,7 @@ async function parseCheckingTexts(
   { parse }: NameContext,
 ): Promise<ParsedStatement> {
   const parseWith = async (series: AmbiguousNames["quoted"]): Promise<ParsedStatement> =>
-    await parse(spaced.text, spaced.offsetsOf(series.map(({ place }) => place.offset)));
+    await parse(spaced, spaced.offsetsOf(series.map(({ place }) => place.offset)));
   try {
     return await parseWith(quoted);
   } catch (error) {

@@ -198,7 +198,7 @@ export class TestCluster implements QueryCluster {
     if (names === undefined) return parseText(sql);
     const matching = (patterns: readonly string[]) => findMatchingPatterns(patterns, this, options);
     return await parseWithCatalog(sql, names, {
-      parse: parseText,
+      parse: ({ text }, seriesInQuotes) => parseText(text, seriesInQuotes),
       matching,
       pacer: new Pacer(this.clock),
       plainNames: this.#plainNames,

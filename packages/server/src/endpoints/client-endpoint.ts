@@ -1,5 +1,6 @@
 import { asClientError, type Consistency } from "@ringtide/cluster";
 import {
+  type BoundSql,
   type Caller,
   endpointSettings,
   hasCode,
@@ -49,6 +50,7 @@ import { answerCopy } from "../copies.ts";
 import { operate } from "../operator/operate.ts";
 import { ringReport, statusReport } from "../operator/reports.ts";
 import type { Readiness, Serving } from "../readiness.ts";
+import { boundSqlOf, readJson } from "../sql-route/params.ts";
 import { clientAddressOf, InsertStream, redirectTo } from "./insert-stream.ts";
 import { sendRows } from "./results.ts";
 
@@ -217,6 +219,7 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
     // Accepted single rows overtake declined ones, which are resent on the slow path. A group rejects a request that
     // was overtaken by more requests than its request table holds.
     takesPlainRows: config.insertWindowRequests <= MAX_OUTCOMES,
+    takesParams: true,
     nodes: others.map(clientAddressOf),
   });
 }
@@ -234,8 +237,9 @@ async function* execute(
     const session = sessions.session(request.session, holderOf(caller));
     session.noteStatement(request.statementId);
     const sender = { user: session.principal.name, protocol: "client", abandoned: () => signal } as const;
-    const { statement, result } = await sessions.writeGate.runSql(sender, [request.sql], () =>
-      parseAndPerform(sessions, session, request, signal),
+    const typed = boundSqlOf(request.sql, request.params === "" ? undefined : readJson(request.params, "params"));
+    const { statement, result } = await sessions.writeGate.runSql(sender, [typed.sql], () =>
+      parseAndPerform(sessions, session, request, typed, signal),
     );
     if (result.kind === "rows") {
       const rows = request.knowsLaterTypes ? result.rows : withEarlierTypes(result.rows);
@@ -295,13 +299,14 @@ async function parseAndPerform(
   sessions: SessionService,
   session: Session,
   request: ExecuteRequest,
+  typed: BoundSql,
   signal: AbortSignal,
 ): Promise<{ readonly statement: Statement; readonly result: StatementResult }> {
   const { statementId, timeoutMs } = request;
   const consistency = consistencyOf(request.consistency);
-  const statement = await sessions.parse(session, request.sql, { statementId, consistency, timeoutMs, signal });
+  const statement = await sessions.parse(session, typed, { statementId, consistency, timeoutMs, signal });
   const result = await sessions.perform(session, statement, {
-    sql: request.sql,
+    sql: typed.sql,
     statementId,
     numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
     timeoutMs,

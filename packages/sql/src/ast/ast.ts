@@ -1,4 +1,4 @@
-import type { DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
+import type { BoundValue, DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
 import type { TypeName } from "../catalogue/data-types.ts";
 import type { Comparison, FunctionName } from "../catalogue/functions.ts";
 import type { Syntax } from "../syntax.ts";
@@ -606,6 +606,8 @@ export interface ParseOptions {
   readonly onLiteral?: (use: "compared time" | "time" | "tag value", place: Place, value: object) => void;
   /** The offsets of the tokens in double quotes that name a series or column. Such a token is refused as a text. */
   readonly seriesInQuotes?: readonly number[] | undefined;
+  /** The values of the statement's parameters, from `bindParameters`. */
+  readonly bound?: readonly BoundValue[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
   readonly onDoubtfulTime?: (message: string, place: Place) => void;
 }

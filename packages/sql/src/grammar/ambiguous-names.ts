@@ -3,7 +3,7 @@
  * rather than a syntax tree, because the statement may be valid in only one reading. It leaves all errors to the parser.
  */
 
-import { nameOfNode } from "@ringtide/common";
+import { type BoundValue, MAX_STATEMENT_LENGTH, nameOfNode } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { Place } from "../ast/ast.ts";
 import { type SignedText, signsIn } from "./name-operators.ts";
@@ -19,7 +19,6 @@ import {
   isText,
   K,
   keywordOf,
-  MAX_STATEMENT_LENGTH,
   OpenRound,
   Operator,
   Prefix,
@@ -73,10 +72,10 @@ export function mayHaveAmbiguousNames(sql: string): boolean {
 }
 
 /** Returns undefined if the statement has no such names. Only for Ringtide's own syntax. */
-export function findAmbiguousNames(sql: string): AmbiguousNames | undefined {
+export function findAmbiguousNames(sql: string, bound?: readonly BoundValue[]): AmbiguousNames | undefined {
   if (sql.length > MAX_STATEMENT_LENGTH) return undefined;
   try {
-    return new NameFinder(sql, scan(sql, {}).tokens).find();
+    return new NameFinder(sql, scan(sql, { bound }).tokens).find();
   } catch (error) {
     if (error instanceof Fault) return undefined;
     throw error;
@@ -241,7 +240,8 @@ class NameFinder {
     // SELECT LAST takes no expressions, so only a product needs a lookup: as a wildcard, it would succeed without rows.
     if (this.#isLast && (type === DoubleQuoted || !text.includes("*"))) return;
     if (type === DoubleQuoted) {
-      if (text.startsWith('"')) this.#quoted.push({ place, scope, clause, text: nameIn(token) });
+      if (text.startsWith('"') && token.payload === undefined)
+        this.#quoted.push({ place, scope, clause, text: nameIn(token) });
       return;
     }
     const previous = at === open.item ? undefined : this.#tokens[at - 1];

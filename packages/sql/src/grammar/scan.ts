@@ -2,10 +2,11 @@ import { isNode, skipBlank, skipInName } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParseOptions } from "../ast/ast.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
+import { BoundValues } from "./bound-values.ts";
 import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
 import { type StoredReading, skipInStoredName } from "./stored-names.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
-import { markTimes } from "./time-tokens.ts";
+import { INTERVAL, markTimes } from "./time-tokens.ts";
 import {
   ALERT_KEYWORDS,
   BACKQUOTED,
@@ -43,7 +44,7 @@ const WILDCARD_FACTOR = /(?<=\s)\*(?![-+/%])/y;
 const BYTES = /[Xx]'[^']*'/y;
 
 export interface ScanOptions
-  extends Pick<ParseOptions, "syntax" | "quotesKeywords" | "seriesInQuotes">,
+  extends Pick<ParseOptions, "syntax" | "quotesKeywords" | "seriesInQuotes" | "bound">,
     Pick<TextSyntax, "endsAtBackslashes"> {
   /** Set for a stored statement. */
   readonly storedReading?: StoredReading;
@@ -79,7 +80,10 @@ const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 const QUOTES_IN_BACK_QUOTES = /^`["'](?:[^`]|``)*`$/;
 
 class Scanner {
+  /** Decides where the tokens end. The values of parameters are masked in it. */
   readonly #text: string;
+  readonly #unmasked: string;
+  readonly #bound: BoundValues | undefined;
   readonly #texts: TextSyntax;
   readonly #quotesKeywords: boolean | undefined;
   readonly #namesKeepQuotes: boolean;
@@ -110,9 +114,12 @@ class Scanner {
   /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
   #target: "path" | "list" | undefined;
 
-  constructor(text: string, { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes, storedReading }: ScanOptions) {
+  constructor(text: string, options: ScanOptions) {
+    const { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes, storedReading, bound } = options;
     const { paths, expressions } = patternsFor(syntax);
-    this.#text = text;
+    this.#bound = bound?.length ? new BoundValues(text, bound) : undefined;
+    this.#text = this.#bound?.masked ?? text;
+    this.#unmasked = text;
     this.#reading = storedReading;
     this.#texts = endsAtBackslashes === undefined ? syntax : { ...syntax, endsAtBackslashes };
     this.#quotesKeywords = quotesKeywords;
@@ -129,13 +136,23 @@ class Scanner {
     const text = this.#text;
     for (let at = 0; ; ) {
       const start = skipBlank(text, at);
-      if (start >= text.length) return { tokens: this.#tokens, joined: this.#joined };
-      const token = this.#tokenAt(start);
+      if (start >= text.length) break;
+      const token = this.#valueAt(start) ?? this.#tokenAt(start);
       this.#tokens.push(token);
       if (this.#joinedAt === start) this.#joined.push(token);
       this.#follow(token.tokenType);
       at = start + lengthOf(token);
     }
+    this.#bound?.requireAllIn(this.#tokens);
+    return { tokens: this.#tokens, joined: this.#joined };
+  }
+
+  #valueAt(at: number): IToken | undefined {
+    const value = this.#bound?.tokenAt(at);
+    if (value === undefined) return undefined;
+    const token = tokenOf(value.image, value.type, at);
+    if (value.type === DurationText) token.payload = INTERVAL;
+    return token;
   }
 
   /** Tracks which part of the statement the scanner is in. */
@@ -169,6 +186,11 @@ class Scanner {
 
   /** Matches a path. `rest` continues it after characters that could have ended it. */
   #pathAt(at: number, first: RegExp, rest: RegExp | undefined): string | undefined {
+    const path = this.#maskedPathAt(at, first, rest);
+    return path === undefined || this.#bound === undefined ? path : this.#unmasked.slice(at, at + path.length);
+  }
+
+  #maskedPathAt(at: number, first: RegExp, rest: RegExp | undefined): string | undefined {
     const text = this.#text;
     const path = matchAt(first, text, at);
     if (path === undefined || rest === undefined) return path;
@@ -188,7 +210,7 @@ class Scanner {
     if (written === undefined) return undefined;
     const path = this.#paths.own(written, this.#quotesKeywords);
     const word = wordType(written);
-    const isKeyword = this.#target === "path" && (word === FROM || word === K.ALIGNED);
+    const isKeyword = this.#target === "path" && (word === FROM || word === K.ALIGNED) && !this.#bound?.hasNameAt(at);
     return tokenOf(path, isKeyword ? word : isNode(path) ? Identifier : SuffixPath, at, written.length);
   }
 
@@ -282,15 +304,17 @@ class Scanner {
 
   /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
-    const path = own(written, this.#quotesKeywords);
-    const type = written.startsWith("`") ? backQuotedType(path) : (this.#keywordOfStatement(path) ?? wordType(path));
+    const isBound = this.#bound?.hasNameAt(at) === true && wordType(written) !== RootPath;
+    const path = own(written, this.#quotesKeywords && !isBound);
+    const type =
+      isBound || written.startsWith("`") ? backQuotedType(path) : (this.#keywordOfStatement(path) ?? wordType(path));
     const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
     const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.
     if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
       token.payload = written.slice(1, -1).replaceAll("``", "`");
     const isInExpression = this.#isComputed || this.#isDeletionCondition;
-    if (type === DoubleQuoted && isInExpression && this.#resolvesQuotedNames) token.payload = BACKQUOTED;
+    if (type === DoubleQuoted && isInExpression && (isBound || this.#resolvesQuotedNames)) token.payload = BACKQUOTED;
     return token;
   }
 

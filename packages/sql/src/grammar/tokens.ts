@@ -2,9 +2,6 @@ import { type ErrorCode, type QueryRule, RingtideError, withoutTokens } from "@r
 import { createToken, type IToken, type TokenType } from "chevrotain";
 import type { Place } from "../ast/ast.ts";
 
-/** In UTF-16 code units. */
-export const MAX_STATEMENT_LENGTH = 1_048_576;
-
 /** Shortens a piece of input for a message, to at most 40 characters. */
 export function shorten(text: string): string {
   return text.length > 40 ? `${withoutTokens(text).slice(0, 37)}...` : text;

@@ -3,8 +3,9 @@
  * literals, for SQL and InfluxQL. A tree depends on nothing but its text and the cache's `scope`, so it never goes stale.
  */
 
-import { ByteCache } from "@ringtide/common";
+import { type BoundValue, ByteCache } from "@ringtide/common";
 import type { Place } from "../ast/ast.ts";
+import { isBoundName } from "../grammar/bound-values.ts";
 import { setPreparedKey } from "./prepared-keys.ts";
 import { type Copier, copierOf, type OnCopy } from "./tree-copies.ts";
 
@@ -64,9 +65,12 @@ export function kindOfLiteral(literal: string): LiteralKind {
   return literal.charAt(literal.length - 1) <= "9" ? "integer" : "duration";
 }
 
-/** Returns undefined for a text that is not cached. `scope` has all else that the parser depends on. */
-export function splitText(scope: string, text: string): SplitText | undefined {
+/** Returns undefined for a text that is not cached. `context` has all else that the parser depends on. */
+export function splitText(context: string, text: string, bound: readonly BoundValue[] = []): SplitText | undefined {
   if (text.length > MAX_LENGTH || !SELECT.test(text) || UNUSUAL.test(text)) return undefined;
+  // A bound value means the same as its literal, but a bound name or duration has fewer readings than a typed one.
+  let scope = context;
+  for (const value of bound) if (isBoundName(value) || value.kind === "duration") scope += ` ${value.offset}`;
   const parts = text.split(LITERAL);
   return { scope, parts, outline: keyOf(scope, parts, undefined) };
 }

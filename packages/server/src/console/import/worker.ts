@@ -15,7 +15,7 @@ import {
   type TextFile,
   withTables,
 } from "@ringtide/bulk/csv";
-import { bindStatement } from "@ringtide/client/internal";
+import { prepareSql } from "@ringtide/client/internal";
 import {
   asRingtideError,
   assert,
@@ -77,7 +77,7 @@ function ask(call: ClusterCall): Promise<ClusterResult> {
 const session: ImportSession = {
   cluster: job.cluster,
   async execute(statement) {
-    const sql = typeof statement === "string" ? statement : bindStatement(statement, precision);
+    const sql = prepareSql(statement, undefined, precision).text;
     const { columns = [], rows = [], hasTime } = await ask({ sql });
     const all = rows.map((values) =>
       hasTime ? { time: BigInt(String(values[0])), values: values.slice(1) } : { values },
