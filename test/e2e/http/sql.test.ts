@@ -50,6 +50,53 @@ async function errorOf(sent: Promise<Response>) {
 
 const ROWS = "Time,root.web.d.s\n1970-01-01T00:00:00.001Z,1.5\n1970-01-01T00:00:00.002Z,2.5\n";
 
+describe("params", () => {
+  const json = (fields: object, parameters = "") => run(JSON.stringify(fields), parameters);
+
+  it("come in a JSON body, a form or the URL", async () => {
+    const q = "SELECT s FROM root.web.$d WHERE s IN ($values)";
+    const params = { d: { identifier: "d" }, values: [1.5, 2.5] };
+    expect(await json({ q, params, zone: "UTC", timeout_ms: 60_000 })).toBe(ROWS);
+    const form = String(new URLSearchParams({ q, params: JSON.stringify(params), zone: "UTC" }));
+    expect(await run(form)).toBe(ROWS);
+    expect(await (await fetch(urlOf(`/sql?${form}`))).text()).toBe(ROWS);
+  });
+
+  it("keep their places when the catalog finds operators in names", async () => {
+    await run("INSERT INTO root.bound.d(time, a, b) VALUES (1, 5, 2)");
+    const q = "SELECT a-b+$x AS v FROM root.bound.d WHERE a*$y > b-$x AND $a = 5";
+    expect(await json({ q, params: { x: -1, y: 2, a: { identifier: "a" } } }, "time_format=ms")).toMatch(
+      /^Time,v\n1,2(\.0)?\n$/,
+    );
+  });
+
+  it("are stored with a continuous query, and masked in the error of a password", async () => {
+    const q = "CREATE CQ bound BEGIN SELECT avg(a) INTO root.bound.e(a) FROM $from GROUP BY ($every) END";
+    await json({ q, params: { from: { path: "root.bound.d" }, every: { duration: "1h" } } });
+    expect(await run("SHOW CQS")).toContain("FROM root.bound.d GROUP BY (1h)");
+    await run("DROP CQ bound");
+    const { message } = await errorOf(post(JSON.stringify({ q: "CREATE USER jo ? ?", params: ["secret", "secret"] })));
+    expect(message).not.toContain("secret");
+  });
+
+  it("are refused with their cause", async () => {
+    const q = "SELECT s FROM root.web.d WHERE s IN ($v)";
+    const start = `{"q": "${q}", "params": {"v": `;
+    const refusals = [
+      [JSON.stringify({ q }), "parameter $v of the statement: it has no value"],
+      [JSON.stringify({ q, parameters: {} }), "'parameters' is not a parameter of /sql"],
+      [JSON.stringify({ params: {} }), "the statement is missing"],
+      [`${start}NaN}}`, "the body is not valid JSON"],
+      [`${start}${"[".repeat(1e6)}`, "nested more than 64 levels"],
+      [`${start}[${"1,".repeat(2e6)}1]}}`, "too many values"],
+      [`${start}[${"1,".repeat(70_000)}1]}}`, "more than 65535 values"],
+      [`${start}"${"x".repeat(2e6)}"}}`, "more than 1048576 characters"],
+    ] as const;
+    for (const [body, message] of refusals)
+      expect(await errorOf(post(body))).toMatchObject({ status: 400, message: expect.stringContaining(message) });
+  });
+});
+
 describe("a request", () => {
   it("has any statement as its body, however an editor saved it", async () => {
     const untidy = "\ufeff-- 100% & more\r\nSELECT s\r\nFROM root.web.d WHERE s + 1 > 2;\r\n";

@@ -87,7 +87,7 @@ export class LiveRoute implements UserRoute<Caller> {
     const { sessions, cluster } = node;
     const { sql, timeoutMs, consistency } = live;
     const session = sessions.requestSession({ session: 0, principal, zone: live.zone });
-    const statement = await sessions.parse(session, sql);
+    const statement = await sessions.parse(session, live);
     if (statement.kind !== "select" || !statement.last)
       throw new RingtideError("REQUEST_INVALID", "/live runs only SELECT LAST, such as SELECT LAST * FROM root.plant");
     // `perform` checks the privileges, but not whether the login is still valid.

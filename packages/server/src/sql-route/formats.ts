@@ -1,6 +1,6 @@
 /* The text formats of a result: CSV and JSON lines. */
 
-import { detailsJson, type Precision, printable, type RingtideError } from "@ringtide/common";
+import { detailsJson, type Pacer, type Precision, printable, type RingtideError } from "@ringtide/common";
 import { formatTimestamp, offsetsOf } from "@ringtide/sql";
 import type { ColumnBatch, Value } from "@ringtide/tsfile";
 import {
@@ -12,6 +12,7 @@ import {
   type RowSyntax,
   RowWriter,
   shownCell,
+  TextBuffer,
   TimeWriter,
 } from "@ringtide/tsfile/text";
 import type { SqlRequest, TimeFormat } from "./request.ts";
@@ -30,23 +31,57 @@ interface Summary {
   readonly notes: readonly string[];
 }
 
-export interface ResultFormat {
+/** Turns a result into the pieces of a response. */
+export interface ResultEncoding {
   readonly contentType: string;
-  readonly head: string;
-  /** Notes about the text that was formatted so far. */
+  /** Notes about the rows that were encoded so far. */
   notes(): readonly string[];
+  /**
+   * Yields full pieces, each valid until the next is requested, and returns the rest. Ending it early ends the query.
+   * `summary` is called after the last batch.
+   */
+  pieces(batches: Batches, summary: (rows: number) => Summary, pacer: Pacer): AsyncGenerator<Uint8Array, Uint8Array>;
+  /** The end of a result that failed after its status was sent. */
+  failure(error: RingtideError): string | Uint8Array;
+  /** True if readers need no end marker, so that the connection must be cut after a failure. */
+  readonly cutsOnFailure: boolean;
+}
+
+type Batches = AsyncIterable<ColumnBatch> | Iterable<ColumnBatch>;
+
+interface ResultFormat extends Omit<ResultEncoding, "pieces"> {
+  readonly head: string;
   rowsOf(batch: ColumnBatch): RowWriter;
   end(summary: Summary): string;
-  /** The last line of a result that failed after its status was sent. */
-  failure(error: RingtideError): string;
-  /** True if a complete result has no end marker, so that the connection must be cut after a failure. */
-  readonly cutsOnFailure: boolean;
 }
 
 const FORMULA_NOTE = "a spreadsheet would run some of these values as formulas; for_spreadsheets=true prevents that";
 
 export function formatOf(shape: ResultShape, style: ResultStyle): ResultFormat {
   return style.format === "csv" ? csvFormat(shape, style) : jsonFormat(shape, style);
+}
+
+export function textEncoding(shape: ResultShape, style: ResultStyle): ResultEncoding {
+  const format = formatOf(shape, style);
+  return {
+    ...format,
+    async *pieces(batches, summary, pacer) {
+      const out = new TextBuffer();
+      out.text(format.head);
+      let rows = 0;
+      for await (const batch of batches) {
+        const writer = format.rowsOf(batch);
+        for (let row = 0; row < batch.rows; ) {
+          row = writer.write(out, row, batch.rows);
+          if (pacer.isDue) await pacer.pace();
+          if (out.isFull) yield out.take();
+        }
+        rows += batch.rows;
+      }
+      out.text(format.end(summary(rows)));
+      return out.take();
+    },
+  };
 }
 
 function csvFormat(shape: ResultShape, style: ResultStyle): ResultFormat {

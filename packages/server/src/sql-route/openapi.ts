@@ -15,7 +15,8 @@ const text = (description: string): Part => ({ description, content: content("te
 
 const SQL_PARAMETERS: Readonly<Record<Parameter, readonly [description: string, schema: Part]>> = {
   q: ["The statement, if it is not in the body.", TEXT],
-  format: ["CSV (default), JSON lines or an Excel workbook.", choice(CHOICES.format)],
+  params: ["The values of the placeholders, in JSON: an object for $name, or an array for ?.", TEXT],
+  format: ["CSV (default), JSON lines, an Excel workbook or an Arrow IPC stream.", choice(CHOICES.format)],
   time_format: ["ISO 8601 (default), or numbers in this unit since 1970.", choice(CHOICES.time_format)],
   zone: ["The time zone of the statement and the result. Default: the node's.", TEXT],
   consistency: ["The read consistency. Default: the node's.", choice(CHOICES.consistency)],
@@ -38,14 +39,19 @@ const SQL_ERROR: Part = {
 const SQL_RESPONSES: Part = {
   200: {
     description:
-      "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV or a workbook that fails later ends with a broken connection.",
+      "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV, Arrow or a workbook that fails later ends with a broken connection.",
     headers: {
       "Ringtide-Notes": { description: "A JSON array of notes. Later notes are in a trailer.", schema: TEXT },
       "Ringtide-Inexact": { description: "Set if mixed types cost series or digits. May be a trailer.", schema: TEXT },
       "Ringtide-Affected": { description: "Set for a statement without a result set.", schema: { type: "integer" } },
       "Ringtide-Summary": { description: "What such a statement has done, with the unit of its count.", schema: TEXT },
     },
-    content: { ...content("text/csv"), ...content("application/x-ndjson"), [WORKBOOK_TYPE]: {} },
+    content: {
+      ...content("text/csv"),
+      ...content("application/x-ndjson"),
+      [WORKBOOK_TYPE]: {},
+      "application/vnd.apache.arrow.stream": {},
+    },
   },
   default: {
     description: "An error. 503 has Retry-After. For invalid SQL, the details have the line and column.",
@@ -222,7 +228,10 @@ export const OPENAPI = {
       get: sql("query", "Runs a statement that changes nothing.", true),
       post: {
         ...sql("execute", "Runs any statement.", false),
-        requestBody: { description: "One statement, in UTF-8.", content: content("text/plain") },
+        requestBody: {
+          description: "One statement in UTF-8, or a JSON object with q, params and any of the other parameters.",
+          content: { ...content("text/plain"), ...content("application/json", { type: "object" }) },
+        },
       },
     },
     "/live": { get: live() },

@@ -1,10 +1,11 @@
 /* Reads the statement and the parameters of a request to /sql, /live or a subscription. */
 
 import type { Consistency } from "@ringtide/cluster";
-import { RingtideError } from "@ringtide/common";
+import { type BoundSql, isJsonObject, JsonNumber, RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
 import { BATCH_LIMITS, type JsonObject } from "@ringtide/proto";
 import { WATCH_LIMITS } from "@ringtide/tsfile";
+import { boundSqlOf, readJson } from "./params.ts";
 
 /** Holds the longest statement that the parser accepts, in any script. */
 export const MAX_BODY_BYTES = 4 * 1024 * 1024;
@@ -13,15 +14,24 @@ export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The parameters that have a fixed set of values. */
 export const CHOICES = {
-  format: ["csv", "json", "xlsx"],
+  format: ["csv", "json", "xlsx", "arrow"],
   time_format: ["iso", "s", "ms", "us", "ns"],
   consistency: ["strong", "mid", "weak"],
   for_spreadsheets: ["false", "true"],
 } as const;
 
-const PARAMETERS = ["q", "format", "time_format", "zone", "consistency", "timeout_ms", "for_spreadsheets"] as const;
+const PARAMETERS = [
+  "q",
+  "params",
+  "format",
+  "time_format",
+  "zone",
+  "consistency",
+  "timeout_ms",
+  "for_spreadsheets",
+] as const;
 export type Parameter = (typeof PARAMETERS)[number];
-export const LIVE_PARAMETERS = ["q", "every_ms", "time_format", "zone", "consistency", "timeout_ms"] as const;
+export const LIVE_PARAMETERS = ["q", "params", "every_ms", "time_format", "zone", "consistency", "timeout_ms"] as const;
 export const NEXT_PATH = "/subscriptions/{name}/next";
 const PARAMETERS_BY_PATH = {
   "/sql": PARAMETERS,
@@ -33,11 +43,11 @@ const CREDENTIALS = ["u", "p"];
 
 /** `curl -d` labels every body as a form, so the text must tell. No statement begins like this. */
 const FORM = /^\w+=/;
+const JSON_OBJECT = /^\s*\{/;
 
 export type TimeFormat = (typeof CHOICES.time_format)[number];
 
-export interface SqlRequest {
-  readonly sql: string;
+export interface SqlRequest extends BoundSql {
   readonly format: (typeof CHOICES.format)[number];
   readonly timeFormat: TimeFormat;
   /** Empty selects the node's time zone. */
@@ -58,6 +68,7 @@ export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
   if (type.startsWith("multipart/"))
     throw invalid("/sql takes no multipart forms: send the statement as the body, as curl --data-binary does");
   const body = await request.text(MAX_BODY_BYTES);
+  if (JSON_OBJECT.test(body)) return requestOfJson(given, readJson(body, "the body"));
   if (type.startsWith("application/x-www-form-urlencoded") && FORM.test(body)) add(given, formOf(body));
   else if (body.trim() !== "") {
     if (given.has("q")) throw invalid("there is a statement in the body and another in the parameter q: send only one");
@@ -66,15 +77,30 @@ export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
   return requestOf(given);
 }
 
-/** The same for parameters that come as the fields of a JSON object. */
-export function requestOfFields({ q, ...others }: JsonObject): SqlRequest {
-  if (typeof q !== "string") throw invalid("the statement is missing: send it as the string q");
-  const given = new Map([["q", q]]);
-  const parameters = new URLSearchParams();
-  for (const [name, value] of Object.entries(others))
-    parameters.append(name, typeof value === "string" ? value : JSON.stringify(value));
-  add(given, parameters);
+/** A JSON body always has `params`, so that a forgotten one is an error, and `$name` is not read as a name. */
+function requestOfJson(given: Map<string, string>, json: unknown): SqlRequest {
+  const { params, ...fields } = isJsonObject(json) ? json : {};
+  if (params !== undefined && given.has("params")) throw invalid("the parameter params is given twice");
+  addFields(given, fields);
+  return requestOf(given, params ?? {});
+}
+
+/** The same for the fields of a call of the console. */
+export function requestOfFields(fields: JsonObject): SqlRequest {
+  const given = new Map<string, string>();
+  addFields(given, fields);
   return requestOf(given);
+}
+
+function addFields(given: Map<string, string>, fields: Readonly<Record<string, unknown>>): void {
+  if (typeof fields["q"] !== "string" && ("q" in fields || !given.has("q")))
+    throw invalid("the statement is missing: send it as the string q");
+  const textOf = (value: unknown): string => {
+    if (value instanceof JsonNumber) return value.text;
+    return typeof value === "string" ? value.toWellFormed() : JSON.stringify(value);
+  };
+  const parameters = Object.entries(fields).map(([name, value]): [string, string] => [name, textOf(value)]);
+  add(given, parameters, "/sql", false);
 }
 
 export interface LiveRequest extends SqlRequest {
@@ -117,17 +143,18 @@ function withoutCredentials({ query }: HttpRequest): Iterable<[string, string]> 
   return [...query].filter(([name]) => !CREDENTIALS.includes(name));
 }
 
-function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
+function requestOf(given: ReadonlyMap<string, string>, params?: unknown): SqlRequest {
   const sql = given.get("q");
   if (sql === undefined)
     throw invalid("the statement is missing: send it as the body of a POST, or in the parameter q");
   const format = choice(given, "format") ?? "csv";
   const forSpreadsheets = choice(given, "for_spreadsheets") === "true";
   if (forSpreadsheets && format !== "csv") throw invalid("the parameter for_spreadsheets needs format=csv");
-  if (format === "xlsx" && given.has("time_format"))
+  if ((format === "xlsx" || format === "arrow") && given.has("time_format"))
     throw invalid("the parameter time_format needs format=csv or format=json");
+  const json = given.get("params");
   return {
-    sql,
+    ...boundSqlOf(sql, json === undefined ? params : readJson(json, "params")),
     format,
     timeFormat: choice(given, "time_format") ?? "iso",
     // In a URL, the plus sign of an offset such as +08:00 means a space.
@@ -142,15 +169,16 @@ function add(
   given: Map<string, string>,
   parameters: Iterable<[string, string]>,
   path: keyof typeof PARAMETERS_BY_PATH = "/sql",
+  isEncoded = true,
 ): void {
   const known: readonly string[] = PARAMETERS_BY_PATH[path];
   for (const [name, value] of parameters) {
     if (!known.includes(name)) throw invalid(`${quoted(name)} is not a parameter of ${path}: use ${known.join(", ")}`);
     if (given.has(name)) throw invalid(`the parameter ${name} is given twice`);
     // Decoding replaces invalid bytes, which must not be stored in place of the user's text.
-    if (name === "q" && value.includes("\ufffd"))
+    if (isEncoded && (name === "q" || name === "params") && value.includes("\ufffd"))
       throw invalid(
-        `the parameter q is not UTF-8, or contains U+FFFD: send the statement ${path === "/sql" ? "as the body, " : ""}in UTF-8`,
+        `the parameter ${name} is not UTF-8, or contains U+FFFD: send the statement ${path === "/sql" ? "as the body, " : ""}in UTF-8`,
       );
     given.set(name, value);
   }

@@ -4,9 +4,9 @@ import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtid
 import { type HttpResponse, notesHeader } from "@ringtide/http";
 import { lossesOf, noteText } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
-import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
-import { type ResultShape, TextBuffer } from "@ringtide/tsfile/text";
-import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
+import { seriesTypeOf, typeName } from "@ringtide/tsfile";
+import type { ResultShape } from "@ringtide/tsfile/text";
+import { type ResultEncoding, type ResultStyle, textEncoding } from "./formats.ts";
 
 const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 
@@ -40,28 +40,34 @@ export function inexactHeader({ rows }: RowsResult): Readonly<Record<string, str
 
 /** Throws the errors that happen within the first piece of the result. */
 export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
+  const pacer = new Pacer(parts.clock);
   if (result.kind === "done") {
     const { affected } = result;
     const notes = (result.notes ?? []).map(noteText);
     const { summary } = parts;
-    const format = formatOf({ columns: [], hasTime: false }, parts.style);
+    const format = await encodingOf({ columns: [], hasTime: false }, parts.style);
     const headers = {
       "content-type": format.contentType,
       "ringtide-affected": String(affected),
       ...(summary !== undefined && { "ringtide-summary": summary }),
       ...notesHeader(notes),
     };
-    return { status: 200, headers, body: format.head + format.end({ rows: 0, affected, summary, notes }) };
+    const { value } = await format.pieces([], () => ({ rows: 0, affected, summary, notes }), pacer).next();
+    return { status: 200, headers, body: value };
   }
   const { rows } = result;
-  const format = formatOf(shapeOf(result), parts.style);
+  const format = await encodingOf(shapeOf(result), parts.style);
   const notes = () => [
     ...(parts.notesFallback ? fallbackNotes(result) : []),
     ...format.notes(),
     ...(rows.notes ?? []).map(noteText),
   ];
   const allNotes = () => [...notes(), ...(rows.finalNotes?.() ?? []).map(noteText)];
-  const pieces = piecesOf(rows.batches, format, allNotes, new Pacer(parts.clock));
+  const pieces = format.pieces(
+    rows.batches,
+    (count) => ({ rows: count, affected: undefined, notes: allNotes() }),
+    pacer,
+  );
   const first = await pieces.next();
   const sent = first.done === true ? allNotes() : [...new Set([...notes(), ...lossesOf(rows).map(noteText)])];
   const headers = { "content-type": format.contentType, ...notesHeader(sent), ...inexactHeader(result) };
@@ -74,33 +80,17 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
   return { status: 200, headers, body, trailers };
 }
 
-/** Yields full pieces, each valid until the next is requested, and returns the rest. Ending it early ends the query. */
-async function* piecesOf(
-  batches: AsyncIterable<ColumnBatch>,
-  format: ResultFormat,
-  notes: () => readonly string[],
-  pacer: Pacer,
-): AsyncGenerator<Uint8Array, Uint8Array> {
-  const out = new TextBuffer();
-  out.text(format.head);
-  let rows = 0;
-  for await (const batch of batches) {
-    const writer = format.rowsOf(batch);
-    for (let row = 0; row < batch.rows; ) {
-      row = writer.write(out, row, batch.rows);
-      if (pacer.isDue) await pacer.pace();
-      if (out.isFull) yield out.take();
-    }
-    rows += batch.rows;
-  }
-  out.text(format.end({ rows, affected: undefined, notes: notes() }));
-  return out.take();
+/** Only a request for Arrow loads its library. */
+async function encodingOf(shape: ResultShape, style: ResultStyle): Promise<ResultEncoding> {
+  return style.format === "arrow"
+    ? (await import("./arrow.ts")).arrowEncoding(shape, style)
+    : textEncoding(shape, style);
 }
 
 function bodyOf(
   first: Uint8Array,
   pieces: AsyncGenerator<Uint8Array, Uint8Array>,
-  format: ResultFormat,
+  format: ResultEncoding,
   { onLateError }: ResponseParts,
 ): AsyncIterable<string | Uint8Array> {
   async function* all(): AsyncGenerator<string | Uint8Array> {

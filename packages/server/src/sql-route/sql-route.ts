@@ -15,12 +15,12 @@ import { requireOneSheet, workbookResponse } from "./workbook.ts";
 
 /** Parses the statement of a download, and throws unless it only reads. */
 export async function parseDownload(
-  { sql, zone, timeoutMs, consistency }: SqlRequest,
+  { sql, bound, zone, timeoutMs, consistency }: SqlRequest,
   { signal }: HttpRequest,
   { node: { sessions }, principal }: Caller,
 ): Promise<Statement> {
   const session = sessions.requestSession({ session: 0, principal, zone });
-  const statement = await sessions.parse(session, sql, { consistency, timeoutMs, signal });
+  const statement = await sessions.parse(session, { sql, bound }, { consistency, timeoutMs, signal });
   if (changesNothing(statement)) return statement;
   throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
 }
@@ -97,7 +97,7 @@ export class SqlRoute implements UserRoute<Caller> {
     const numbers = this.#unusedNumbers.pop() ?? { session: randomId(random), sequence: 0 };
     try {
       const session = sessions.requestSession({ session: numbers.session, principal, zone: asked.zone });
-      const statement = prepared ?? (await sessions.parse(session, sql, { consistency, timeoutMs, signal }));
+      const statement = prepared ?? (await sessions.parse(session, asked, { consistency, timeoutMs, signal }));
       if (prepared === undefined && request.method === "GET" && !changesNothing(statement))
         return this.#needsPost(request);
       const sequence = ++numbers.sequence;
