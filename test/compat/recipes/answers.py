@@ -147,16 +147,6 @@ def ignored():
     return [[time, m.path, m.kwh[time], defect] for m in MACHINES for time, defect in m.defects.items()]
 
 
-@answers("How much energy did each line use?")
-def line_energy():
-    return total_by("line", lambda m: between(m.energy, *WEEK).sum()).items()
-
-
-@answers("Which three machines used the most?")
-def top_three():
-    return total_by("path", lambda m: m.energy.sum()).nlargest(3).items()
-
-
 @answers("How much energy did each shift use?")
 def shifts():
     starts = ["03-29 14:00", "03-29 22:00", "03-30 06:00", "03-30 14:00"]
@@ -185,12 +175,6 @@ def parts():
     return [[week.index[0].normalize(), week.made.sum(), 1000 * week.kwh.sum() / week.made.sum()] for _, week in weeks]
 
 
-@answers("How many parts were made per minute?")
-def part_rate():
-    made = between(PLANT["press2"].parts.diff() % 65536, "03-25 06:00", "03-25 09:00")
-    return (made.resample("h").sum() / 60).items()
-
-
 @answers("How does each day compare with the week before?")
 def week_before():
     days = PRESS.energy.resample("D").sum()
@@ -201,11 +185,6 @@ def week_before():
 def peak_demand():
     energy = pd.concat(between(m.energy, "03-31", "04-07") for m in MACHINES)
     return [[energy.resample("15min").sum().max() * 4]]
-
-
-@answers("How many hours did each machine run?")
-def running_hours():
-    return total_by("path", lambda m: each_second(m.state == "running", *WEEK).sum() / 3600).items()
 
 
 @answers("How long was a machine in each state?")
@@ -236,11 +215,6 @@ def excursions():
         for start, end in episodes(m.temperature > 90)
         if (end - start).total_seconds() > 600
     ]
-
-
-@answers("How many faults did each line have?")
-def fault_counts():
-    return total_by("line", lambda m: (m.state == "fault").sum()).items()
 
 
 @answers("What did the energy cost with a day and a night tariff?")
