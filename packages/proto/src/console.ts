@@ -76,7 +76,10 @@ export interface ConsoleReports {
   readonly queries: QueriesReport;
   readonly tasks: ConsoleTasks;
   /** Also has the protocols `client` and `iotdb`, whose `points` count rows. */
-  readonly protocols: ProtocolsReport;
+  readonly protocols: ProtocolsReport & {
+    /** Set during an upgrade, if some rejections are from a node that does not say what it has counted. */
+    readonly lacksUnits?: true;
+  };
 }
 
 export interface ConsoleCluster {

@@ -43,7 +43,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     files: "test/e2e/console/{explorer,pages,plot,signals,sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
     packages: ["console"],
   },
-  { files: "test/e2e/console/{explorer-views,panels}.test.ts", packages: ["console", "server"] },
+  { files: "test/e2e/console/{connect-counts,explorer-views,panels}.test.ts", packages: ["console", "server"] },
   { files: "test/e2e/continuous/tag-sets.test.ts", packages: ["session", "query"] },
   { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
   { files: "test/e2e/http/params-memory.test.ts", packages: ["common", "http", "server"] },

@@ -95,8 +95,8 @@ function rejectedCell({ protocol, refused }: Totals): JSX.Element | string {
 }
 
 function countCell(reason: Reason): JSX.Element | string {
-  const { protocol, count, points = 0, unreadable = 0, isRefused } = reason;
-  if (!isRefused) return countText(count);
+  const { protocol, count, points = 0, unreadable = 0, isRefused, lacksUnits } = reason;
+  if (!isRefused || lacksUnits) return countText(count);
   const requests = requestsOf([reason]);
   return (
     <>
@@ -109,15 +109,26 @@ function countCell(reason: Reason): JSX.Element | string {
 
 type Totals = ProtocolsReport["protocols"][number];
 
-const TOTAL_COLUMNS: readonly TableColumn<Totals>[] = [
+const REJECTED_COLUMNS: readonly TableColumn<Totals>[] = [
+  { title: "Rejected", kind: "number", cell: rejectedCell },
+  { title: "Refused requests", kind: "number", cell: ({ refused }) => countText(requestsOf(refused)) },
+];
+const MIXED_COLUMNS: readonly TableColumn<Totals>[] = [
+  {
+    title: "Rejected points, lines and requests",
+    kind: "number",
+    cell: ({ refused }) => countText(sumOf(refused, "count")),
+  },
+];
+
+const totalColumns = (lacksUnits: boolean): readonly TableColumn<Totals>[] => [
   { title: "Protocol", kind: "wide", cell: ({ protocol }) => titleOf(protocol) },
   {
     title: "Written",
     kind: "number",
     cell: ({ protocol, points }) => (points === 0 ? "–" : counted(points, unitOf(protocol) ?? "point")),
   },
-  { title: "Rejected", kind: "number", cell: rejectedCell },
-  { title: "Refused requests", kind: "number", cell: ({ refused }) => countText(requestsOf(refused)) },
+  ...(lacksUnits ? MIXED_COLUMNS : REJECTED_COLUMNS),
   { title: "Adjusted", kind: "number", cell: ({ adjusted }) => countText(sumOf(adjusted, "count")) },
   {
     title: "Last write",
@@ -126,7 +137,7 @@ const TOTAL_COLUMNS: readonly TableColumn<Totals>[] = [
   },
 ];
 
-type Reason = AdvisedEvents & { readonly protocol: string; readonly isRefused: boolean };
+type Reason = AdvisedEvents & { readonly protocol: string; readonly isRefused: boolean; readonly lacksUnits: boolean };
 
 const REASON_COLUMNS: readonly TableColumn<Reason>[] = [
   {
@@ -156,9 +167,10 @@ const REASON_COLUMNS: readonly TableColumn<Reason>[] = [
 
 function Protocols(): JSX.Element {
   const polled = usePoll((signal) => report("protocols", signal), 2000);
+  const lacksUnits = polled.data?.lacksUnits === true;
   const reasonsOf = ({ protocol, refused, adjusted }: Totals): readonly Reason[] => [
-    ...refused.map((events) => ({ ...events, protocol, isRefused: true })),
-    ...adjusted.map((events) => ({ ...events, protocol, isRefused: false })),
+    ...refused.map((events) => ({ ...events, protocol, isRefused: true, lacksUnits })),
+    ...adjusted.map((events) => ({ ...events, protocol, isRefused: false, lacksUnits })),
   ];
   return (
     <Card title="What has arrived" aside="On all nodes, since they started">
@@ -173,7 +185,7 @@ function Protocols(): JSX.Element {
               {protocols.length === 0 ? (
                 <p class="muted">Nothing yet. Writes and their errors appear here within seconds.</p>
               ) : (
-                <Table label="Protocols" columns={TOTAL_COLUMNS} rows={protocols} />
+                <Table label="Protocols" columns={totalColumns(lacksUnits)} rows={protocols} />
               )}
               {reasons.length > 0 && (
                 <Table label="Rejections and adjustments" columns={REASON_COLUMNS} rows={reasons} />

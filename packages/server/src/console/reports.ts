@@ -1,7 +1,8 @@
 /* The reports that the console polls. They are computed on request only, and shared among all viewers. */
 
+import { VERSION } from "@ringtide/common";
 import type { ConsoleReports } from "@ringtide/proto";
-import { collectFacts, type Sample } from "../operator/facts.ts";
+import { type ClusterFacts, collectFacts, type Sample } from "../operator/facts.ts";
 import { protocolsReport } from "../operator/protocols.ts";
 import { queriesReport } from "../operator/queries.ts";
 import { usageReport } from "../operator/usage.ts";
@@ -69,7 +70,10 @@ function reportsOf(serving: Serving): Reports {
   const tasks = perSample(async ({ facts }) => tasksReport(serving, facts, await jobs.get()));
   return {
     cluster: perSample((sample) => clusterReports.of(sample)),
-    protocols: perSample(async ({ facts }) => protocolsReport(facts, { withClientPorts: true })),
+    protocols: perSample(async ({ facts }) => ({
+      ...protocolsReport(facts, { withClientPorts: true }),
+      ...(lacksUnits(facts) && { lacksUnits: true }),
+    })),
     // Both requests start at once, so that a silent node delays the report only once.
     tasks: async () => (await Promise.all([tasks(), jobs.get()]))[0],
     history: shared(HISTORY_MS, async () => history.update(await cluster.histories(), clock.monotonicMs())),
@@ -80,4 +84,11 @@ function reportsOf(serving: Serving): Reports {
 
 function encoded(report: object): Uint8Array {
   return Buffer.from(JSON.stringify(report));
+}
+
+/** Release 0.6.0 adds up rejected points, lines and requests. */
+function lacksUnits({ statuses }: ClusterFacts): boolean {
+  return statuses
+    .values()
+    .some((status) => status?.version !== VERSION && status?.protocols?.some(({ refused }) => refused.length > 0));
 }
