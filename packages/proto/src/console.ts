@@ -179,6 +179,8 @@ export interface DownloadRange {
   readonly now?: string;
   /** If the page has all its rows: the time of the newest one, or 0 if that is earlier or there is none. */
   readonly newestMs?: number;
+  /** Leaves `consumption` empty after a meter's last reading, as the explorer draws it. */
+  readonly endsMeters?: true;
 }
 
 /** The response to `POST console/download-state` with `{ ticket }`. */

@@ -2,7 +2,13 @@
 import { readFileSync } from "node:fs";
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import type { ConsoleDashboard, ConsoleDashboards, DashboardRange, PanelResult } from "@ringtide/proto";
+import type {
+  ConsoleDashboard,
+  ConsoleDashboards,
+  ConsoleDownload,
+  DashboardRange,
+  PanelResult,
+} from "@ringtide/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { type Answer, send, urlOf } from "../http/support.ts";
@@ -187,6 +193,100 @@ describe("a panel", () => {
     const notes = ["the result is too large: only its first 1,000 rows are shown"];
     expect(await panel("table", "SELECT v FROM root.long.d1", range)).toMatchObject({ isTruncated: true, notes });
     expect(await panel("table", "SELECT v FROM root.long.d1 LIMIT 1000", range)).toMatchObject({ notes: [] });
+  });
+});
+
+describe("a meter that has fallen silent", () => {
+  const WINDOWS = "GROUP BY time(25ms)";
+  const cellsOf = ({ rows }: PanelResult) => rows.map((row) => row.slice(1));
+
+  beforeAll(async () => {
+    for (const name of ["dead", "idle"])
+      await root.execute(`CREATE TIMESERIES root.m.${name}.kwh DOUBLE TAGS(hall='h', kind='${name}')`);
+    await root.execute("INSERT INTO root.m.dead(time, kwh, state) VALUES (100, 500, 'on'), (150, 510, 'on')");
+    await root.execute("INSERT INTO root.m.idle(time, kwh) VALUES (100, 700), (125, 702), (900, 702)");
+  });
+
+  it.each([
+    [`SELECT consumption(kwh) FROM root.m.dead ${WINDOWS}`, [5, 5, null, null]],
+    [`SELECT consumption(kwh) FROM root.m.idle ${WINDOWS}`, [2, 0, 0, 0]],
+    [
+      `SELECT count(kwh), consumption(kwh), 2 * consumption(kwh) AS cost FROM root.m.dead ${WINDOWS}`,
+      [10, 10, null, null],
+    ],
+    [`SELECT consumption(kwh), count(kwh) FROM root.m.dead ${WINDOWS}`, ["1", "0", "1", "0"]],
+    [
+      `SELECT consumption(kwh), 2 * consumption(kwh) AS cost FROM root.m.* ${WINDOWS} ALIGN BY DEVICE`,
+      [10, 10, null, null, 4, 0, 0, 0],
+    ],
+    [`SELECT consumption(kwh) FROM root.m.* ${WINDOWS} ALIGN BY TAGS(kind)`, [5, 5, null, null, 2, 0, 0, 0]],
+    [`SELECT consumption(kwh) FROM root.m.* ${WINDOWS} ALIGN BY TAGS(hall)`, [7, 5, 0, 0]],
+    [`SELECT consumption(kwh) FROM root.m.dead ${WINDOWS}, LEVEL = 1`, [5, 5, null, null]],
+    [`SELECT consumption(dead.kwh) + consumption(idle.kwh) FROM root.m ${WINDOWS}`, [7, 5, 0, 0]],
+    [`SELECT consumption(kwh) FROM root.m.dead WHERE locf(state) = 'on' ${WINDOWS}`, [5, 5, null, null]],
+    [`SELECT state, consumption(kwh) FROM root.m.dead ${WINDOWS}, state`, [5, 5, null, null]],
+    ["SELECT consumption(kwh) FROM root.m.dead GROUP BY ((99, 199], 25ms)", [5, 5, null, null]],
+    ["SELECT device, consumption(kwh) AS e FROM root.m.* WHERE time >= 160 GROUP BY device", [null, 0]],
+    [`SELECT consumption(kwh) FROM root.m.dead ${WINDOWS} FILL(0)`, [5, 5, 0, 0]],
+    [`SELECT consumption(kwh, 1h) FROM root.m.dead ${WINDOWS}`, [5, 5, 0, 0]],
+  ])("has no value after its last reading: %s", async (sql, values) => {
+    const { rows, notes } = await panel("bars", sql);
+    expect({ values: rows.map((row) => row.at(-1)), notes }).toEqual({ values, notes: [] });
+  });
+
+  it("ends in every kind of panel", async () => {
+    const sql = `SELECT consumption(kwh) FROM root.m.* ${WINDOWS}`;
+    for (const kind of ["plot", "xy", "table"])
+      expect(cellsOf(await panel(kind, sql)), kind).toEqual([
+        [5, 2],
+        [5, 0],
+        [null, 0],
+        [null, 0],
+      ]);
+    const { rows } = await panel("value", sql);
+    expect(rows.map(([time, , value]) => [Number(time), Number(value)])).toEqual([
+      [125, 5],
+      [175, 0],
+    ]);
+  });
+
+  it("ends in the explorer's download, while that of the SQL page equals its table", async () => {
+    const q = `SELECT consumption(kwh) FROM root.m.dead WHERE time >= 100 AND time < 200 ${WINDOWS}`;
+    const valuesOf = async (fields: object) => {
+      const { url } = await call<ConsoleDownload>("download", { q, ...fields });
+      const lines = (await request(url.replace("console/", ""))).text.trim().split(/\r?\n/).slice(1);
+      return lines.map((line) => line.split(",")[1]).map((cell) => cell && Number(cell));
+    };
+    expect(await valuesOf({ endsMeters: true })).toEqual([5, 5, "", ""]);
+    expect(await valuesOf({})).toEqual([5, 5, 0, 0]);
+  });
+});
+
+describe("a table with ALIGN BY over many points", () => {
+  const ROWS = 150_000;
+  const range = { fromMs: 0, toMs: 2 * ROWS };
+
+  beforeAll(async () => {
+    for (const name of ["d0", "d1", "silent"])
+      await root.execute(`CREATE TIMESERIES root.many.${name}.v DOUBLE TAGS(name='${name}')`);
+    await root.execute("INSERT INTO root.many.silent(time, v) VALUES (3, 1), (5, 99)");
+    for (const device of [0, 1]) {
+      const times = Array.from({ length: ROWS }, (_, at) => 2 * at + device);
+      const columns = [{ name: "v", type: "DOUBLE", values: times.map(() => device) }] as const;
+      await root.insert(tabletFromArrays({ device: `root.many.d${device}`, times, columns }));
+    }
+  });
+
+  it.each([
+    ["SELECT v FROM root.many.* ALIGN BY DEVICE", true],
+    ["SELECT v * 1 FROM root.many.* ALIGN BY TAGS(name)", true],
+    ["SELECT v * 1 FROM root.many.* ALIGN BY DEVICE", false],
+  ])("has the newest rows without reading all, and the silent device or a mark: %s", async (sql, hasSilent) => {
+    const { rows, ...result } = await panel("table", sql, range);
+    const newest = Array.from({ length: 1000 }, (_, at) => [2 * ROWS - 1 - at, (at + 1) % 2]);
+    expect(withMs(rows).map(([time, , value]) => [time, value])).toEqual(hasSilent ? [...newest, [5, 99]] : newest);
+    expect(result).toMatchObject({ isTruncated: !hasSilent, notes: [expect.stringContaining("only its newest rows")] });
+    expect(result.totalRows, "only a result that was read to its end has a count").toBeUndefined();
   });
 });
 

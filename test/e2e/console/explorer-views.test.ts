@@ -1,4 +1,5 @@
 /** What the explorer says about meters, how it writes names, numbers and months, and what its URL shares. */
+import { readFileSync } from "node:fs";
 import type { LocalClusterState } from "@ringtide/cli";
 import type { Locator, Page } from "playwright-core";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -67,6 +68,12 @@ describe.skipIf(!hasChromium)("the explorer", () => {
     expect.soft(await legendOf(page).textContent()).toContain("has no data after 2025-03-07 12:00:00");
     expect.soft(await page.getByRole("list", { name: "Legend" }).textContent()).toContain("Estimated between readings");
     expect(await accessibilityProblems(page)).toEqual([]);
+    const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Download CSV").click()]);
+    const lines = readFileSync(await download.path(), "utf8")
+      .trim()
+      .split(/\r?\n/)
+      .slice(1);
+    expect(lines.map((line) => line.endsWith(","))).toEqual(Array.from({ length: 10 }, (_, day) => day >= 7));
     await button(page, "7 days").click();
     await expect.poll(() => page.getByText("No points in this range").count()).toBe(1);
   });

@@ -183,6 +183,24 @@ describe.skipIf(!hasChromium)("panels", () => {
     await screenshot(page, "panels-hidden-wall");
   });
 
+  it("say that limits are partly checked above 20,000 values", async () => {
+    const sqlOf = (columns: number): string =>
+      `SELECT ${Array.from({ length: columns }, (_, at) => `max(t) + ${at} AS c${at}`)} FROM root.fleet5000.* ALIGN BY DEVICE`;
+    const page = await show([
+      { title: "All", kind: "value", sql: sqlOf(4), high: 90 },
+      { title: "More", kind: "value", sql: sqlOf(5), high: 90 },
+      { title: "Without limits", kind: "value", sql: sqlOf(5) },
+    ]);
+    const marks = [];
+    for (const title of ["All", "More", "Without limits"]) {
+      await panel(page, title).getByText("24 of 20,000 values shown").waitFor();
+      marks.push(await panel(page, title).getByText("Partly checked").count());
+    }
+    await screenshot(page, "panels-partly-checked");
+    expect(marks).toEqual([0, 1, 0]);
+    expect(await panel(page, "More").textContent()).toContain("only its first 20,000 values are shown");
+  });
+
   it("list the newest rows of all devices first, unless the statement sorts them", async () => {
     const points = "SELECT t FROM root.line.*";
     const statements = {

@@ -99,7 +99,7 @@ function Actions({ view, drawing, colors, onChange }: PictureProps): JSX.Element
         <AddToDashboard panel={panelOf(drawn, drawing, view.style)} range={isCalendarRange(period) ? period : asked} />
       )}
       <CreateAlertLink paths={[...colors.keys()]} />
-      {sql !== undefined && <Download sql={sql} zone={clock.zone} />}
+      {sql !== undefined && <Download sql={sql} zone={clock.zone} range={() => ({ endsMeters: true })} />}
       <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
         Remove all
       </button>

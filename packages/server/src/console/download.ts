@@ -10,6 +10,7 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
 import { parseDownload, requireFit, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
+import { type MeterEnds, readMeterEnds, withoutSilence } from "./dashboards/silent-meters.ts";
 import { DownloadStates } from "./download-states.ts";
 import { catchUpAfterAbsence, loggedIn } from "./login.ts";
 
@@ -83,7 +84,10 @@ export class Downloads {
     const fields = this.#started.get(request);
     assert(fields !== undefined, "the login has redeemed the ticket");
     const { asked, statement } = await queryOf(fields, request, caller);
-    const response = await this.#sql.run(asked, request, caller, statement);
+    const ends = fields["endsMeters"] === true ? await meterEndsOf(statement, asked, request, caller) : undefined;
+    const response = await this.#sql.run(asked, request, caller, statement, (result) =>
+      result.kind === "rows" ? withoutSilence(result, ends) : result,
+    );
     const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
     const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
     return { ...response, headers: { ...response.headers, ...attachment } };
@@ -132,7 +136,7 @@ function ticketOf({ query }: HttpRequest): string {
 }
 
 async function queryOf(
-  { now, newestMs, ...fields }: JsonObject,
+  { now, newestMs, endsMeters: _, ...fields }: JsonObject,
   request: HttpRequest,
   caller: Caller,
 ): Promise<{ readonly asked: SqlRequest; readonly statement: Statement }> {
@@ -150,6 +154,23 @@ async function queryOf(
   const newest = ticksOf(Number(newestMs) + 1, caller.node.cluster.record.precision) - 1n;
   const where = withinRange(statement.where, { from: MIN_TIME, to: earlier(later(asked.now, newest), MAX_TIME) });
   return { asked, statement: { ...statement, where } };
+}
+
+async function meterEndsOf(
+  statement: Statement,
+  { sql, zone, timeoutMs, consistency }: SqlRequest,
+  { signal }: HttpRequest,
+  { node: { sessions, cluster }, principal }: Caller,
+): Promise<MeterEnds | undefined> {
+  if (statement.kind !== "select") return undefined;
+  const session = sessions.requestSession({ session: 0, principal, zone });
+  const options = { precision: cluster.record.precision, zone: session.zone, now: cluster.time.nowTicks() };
+  const how = { sql, statementId: 1, numbering: undefined, timeoutMs, consistency, mixesDevices: true, signal };
+  return readMeterEnds(statement, options, async (query) => {
+    const result = await sessions.perform(session, query, how);
+    assert(result.kind === "rows", "a SELECT returns rows");
+    return result;
+  });
 }
 
 /** True if the rows have the times of their points, so that no point behind the newest row affects the result. */

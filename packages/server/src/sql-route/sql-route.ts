@@ -89,6 +89,7 @@ export class SqlRoute implements UserRoute<Caller> {
     request: HttpRequest,
     { node: { sessions, cluster }, principal }: Caller,
     prepared: Statement | undefined,
+    adapt = (result: StatementResult): StatementResult => result,
   ): Promise<HttpResponse> {
     const { calls, clock, random } = this.#host;
     const sinceMs = calls.nowMs;
@@ -116,7 +117,7 @@ export class SqlRoute implements UserRoute<Caller> {
         signal,
       };
       if (statement.kind === "insert") this.#inserts.set(request, statement);
-      const result = await sessions.perform(session, statement, how);
+      const result = adapt(await sessions.perform(session, statement, how));
       this.#countWritten(statement, result);
       const parts: ResponseParts = {
         clock,

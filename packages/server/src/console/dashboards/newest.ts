@@ -107,6 +107,11 @@ export class NewestRows {
     return this.#ofSeries.seenRows;
   }
 
+  /** No earlier row is among the newest. Undefined while there are too few rows to tell. */
+  get cutoff(): bigint | undefined {
+    return this.#cutoff;
+  }
+
   /** Newest first. */
   get rows(): Entry[] {
     this.#trim();

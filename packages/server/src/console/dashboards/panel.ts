@@ -12,8 +12,9 @@ import { upgradedPanelText } from "../../operator/dashboards.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { lastAsRows, unitOf } from "./columns.ts";
 import { MAX_LISTED } from "./newest.ts";
+import { readNewestTable } from "./newest-table.ts";
 import { resolveRange } from "./ranges.ts";
-import { MAX_COLUMNS, MAX_ROWS, PanelReader, type Table } from "./reader.ts";
+import { MAX_COLUMNS, MAX_ROWS, PanelReader, type ReadOptions, type Table } from "./reader.ts";
 import {
   allowsNewestFirst,
   byDevice,
@@ -146,6 +147,12 @@ async function selectedResult(statement: ParsedSelect, kind: Panel["kind"], run:
 
 type Content = Table & Pick<PanelResult, "units" | "rowUnits" | "computedFrom">;
 
+/** How the panel's own statement is read, unlike the queries for details. */
+async function ownOptions(select: SelectStatement, run: PanelRun): Promise<ReadOptions> {
+  const meterEnds = await lookUp("the last readings of the meters", run.reader.readMeterEnds(select, run.options), run);
+  return { takesHints: true, meterEnds };
+}
+
 /** Returns undefined if the result is not plotted over time, and has more columns than anybody could read. */
 async function rowsOf(
   select: SelectStatement,
@@ -153,12 +160,12 @@ async function rowsOf(
   range: TimeRange | undefined,
   run: PanelRun,
 ): Promise<Content | undefined> {
-  const { isTooWide, ...table } = await run.reader.read(select, {
-    plotted: kind === "table" || select.last ? undefined : range,
-    isSampled: kind === "xy",
-    takesHints: true,
-    keepsNewest: kind === "table" && allowsNewestFirst(select),
-  });
+  const { reader, options } = run;
+  const how = { ...(await ownOptions(select, run)), isSampled: kind === "xy" };
+  const { isTooWide, ...table } =
+    kind === "table" && allowsNewestFirst(select)
+      ? await readNewestTable(select, reader, how, options)
+      : await reader.read(select, { ...how, plotted: kind === "table" || select.last ? undefined : range });
   if (isTooWide && kind !== "xy") return undefined;
   const known = await unitsOf(select, run);
   const units = table.columns.map(({ name }) => (select.last ? null : unitOf(name, select, known)));
@@ -171,7 +178,7 @@ async function computedValues(statement: SelectStatement, run: PanelRun): Promis
   const known = await unitsOf(statement, run);
   // Joined by time, devices with their own timestamps give a number of cells that grows with the square of the fleet.
   const select = known.size > MAX_COLUMNS ? byDevice(statement) : statement;
-  const values = await reader.readValues(select, { takesHints: true });
+  const values = await reader.readValues(select, await ownOptions(select, run));
   const timesQuery = values.hasTime ? undefined : withTimesOfLastValues(select);
   const times = timesQuery && (await lookUp("the age of the values", reader.readValues(timesQuery), run));
   const units = values.columns.map(({ name }) => unitOf(name, select, known));

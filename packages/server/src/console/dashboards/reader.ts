@@ -5,7 +5,7 @@ import { assert, counted, Deadline, Pacer, RingtideError, utf8Text } from "@ring
 import type { PanelResult } from "@ringtide/proto";
 import { noteText, type ResultSet, type TimeRange } from "@ringtide/query";
 import type { Session } from "@ringtide/session";
-import type { Statement } from "@ringtide/sql";
+import type { SelectStatement, Statement } from "@ringtide/sql";
 import type { Column, ColumnBatch } from "@ringtide/tsfile";
 import { type ResultShape, shownCell, TextBuffer, textOf } from "@ringtide/tsfile/text";
 import { formatOf } from "../../sql-route/formats.ts";
@@ -15,6 +15,8 @@ import { keyColumnsOf } from "./columns.ts";
 import { Downsampler, MAX_PLOT_ROWS } from "./downsample.ts";
 import { MAX_CHARACTERS, MAX_LISTED, NewestRows, NewestValues, type SeriesEntry } from "./newest.ts";
 import { RowSampler } from "./row-sampler.ts";
+import { type MeterEnds, readMeterEnds, withoutSilence } from "./silent-meters.ts";
+import type { WindowOptions } from "./windows.ts";
 
 const TIMEOUT_MS = 20_000;
 export const MAX_ROWS = 1000;
@@ -34,15 +36,23 @@ export interface Values extends ResultShape, Pick<Table, "isTruncated" | "notes"
 /** Returns a function that writes a row of the batch as JSON. */
 type JsonOf = (batch: ColumnBatch) => (row: number) => string;
 
-interface ReadOptions {
+export interface ReadTable extends Table {
+  /** True if a result that is not plotted lacks columns. */
+  readonly isTooWide: boolean;
+  /** Set if the result has more than `newestAmong` rows: no row before this time is among the newest. */
+  readonly newestFrom?: bigint;
+}
+
+export interface ReadOptions {
   /** A long result with times is downsampled over this range before it is truncated. */
   readonly plotted?: TimeRange | undefined;
   /** A long result is reduced to a sample of its rows instead. */
   readonly isSampled?: boolean;
   /** Only for the panel's own statement, because hints quote its text. */
   readonly takesHints?: boolean;
-  /** Puts the newest rows of all devices or tag sets first, and keeps those of a long result. */
-  readonly keepsNewest?: boolean;
+  /** Puts the newest rows of all devices or tag sets first, and keeps those of a long result. It reads about this many. */
+  readonly newestAmong?: number;
+  readonly meterEnds?: MeterEnds | undefined;
   /** By default, this depends on whether the result has a row for each time or for each device. */
   readonly maxRows?: number;
 }
@@ -66,10 +76,9 @@ export class PanelReader {
     this.#pacer = new Pacer(clock);
   }
 
-  /** `isTooWide` says that a result which is not plotted lacks columns. */
-  async read(statement: Statement, options: ReadOptions = {}): Promise<Table & { readonly isTooWide: boolean }> {
-    const { plotted, isSampled = false, takesHints = false, keepsNewest = false } = options;
-    const result = await this.#perform(statement, takesHints);
+  async read(statement: Statement, options: ReadOptions = {}): Promise<ReadTable> {
+    const { plotted, isSampled = false, newestAmong } = options;
+    const result = await this.#perform(statement, options);
     const { hasTime, columns: all } = shapeOf(result);
     const isPlot = plotted !== undefined && (hasTime || isSampled) && statement.kind === "select";
     const isList = statement.kind === "select" && (statement.last || !hasTime);
@@ -82,8 +91,8 @@ export class PanelReader {
     let reduction: Reduction | undefined;
     if (isPlot) reduction = await (isSampled ? sample(batches) : downsample(batches, plotted, keys));
     const { lacksRows, ...kept } =
-      keepsNewest && hasTime && keys > 0
-        ? await newestRows(batches, keys, jsonOf)
+      newestAmong !== undefined && hasTime && keys > 0
+        ? await newestRows(batches, keys, newestAmong, jsonOf)
         : await this.#firstRows(reduction?.batches ?? batches, isPlot ? MAX_PLOT_ROWS : maxRows, jsonOf);
     const limits: string[] = [];
     if (lacksRows || reduction?.lacksRows === true) limits.push(counted(kept.rows.length, "row"));
@@ -102,8 +111,8 @@ export class PanelReader {
   }
 
   /** Times are ticks, also those in cells. */
-  async readValues(statement: Statement, { takesHints = false }: ReadOptions = {}): Promise<Values> {
-    const result = await this.#perform(statement, takesHints);
+  async readValues(statement: Statement, options: ReadOptions = {}): Promise<Values> {
+    const result = await this.#perform(statement, options);
     const { hasTime, columns } = shapeOf(result);
     const values = new NewestValues(keyColumnsOf(statement, columns));
     let isTruncated = false;
@@ -119,7 +128,11 @@ export class PanelReader {
     return { hasTime, columns, entries, isTruncated, notes: [...notes, ...notesOf(result)] };
   }
 
-  async #perform(statement: Statement, takesHints: boolean): Promise<RowsResult> {
+  readMeterEnds(select: SelectStatement, options: WindowOptions): Promise<MeterEnds | undefined> {
+    return readMeterEnds(select, options, (query) => this.#perform(query, {}));
+  }
+
+  async #perform(statement: Statement, { takesHints = false, meterEnds }: ReadOptions): Promise<RowsResult> {
     const { serving, signal } = this.#request;
     const result = await serving.sessions.perform(this.#session, statement, {
       sql: this.#sql,
@@ -132,7 +145,7 @@ export class PanelReader {
       signal,
     });
     assert(result.kind === "rows", "a statement that only reads returns rows");
-    return result;
+    return withoutSilence(result, meterEnds);
   }
 
   #jsonOf(shape: ResultShape): JsonOf {
@@ -199,20 +212,29 @@ function truncationNote(shown: string): string {
 
 type Row = Table["rows"][number];
 
-interface KeptRows extends Pick<Table, "rows" | "totalRows"> {
+interface KeptRows extends Pick<ReadTable, "rows" | "totalRows" | "newestFrom"> {
   /** True if the end of the result was not read. */
   readonly lacksRows: boolean;
 }
 
-async function newestRows(batches: AsyncIterable<ColumnBatch>, keys: number, jsonOf: JsonOf): Promise<KeptRows> {
+async function newestRows(
+  batches: AsyncIterable<ColumnBatch>,
+  keys: number,
+  maxReadRows: number,
+  jsonOf: JsonOf,
+): Promise<KeptRows> {
   const newest = new NewestRows(keys, MAX_ROWS);
+  let isTooLong = false;
   let lacksRows = false;
   for await (const batch of batches) {
-    lacksRows = !newest.add(batch, jsonOf(batch));
+    isTooLong = newest.seenRows >= maxReadRows;
+    lacksRows = isTooLong || !newest.add(batch, jsonOf(batch));
     if (lacksRows) break;
   }
   const rows = newest.rows.map(({ text }) => JSON.parse(String(text)) as Row);
-  return { rows, lacksRows, ...(rows.length < newest.seenRows && { totalRows: newest.seenRows }) };
+  const { seenRows, cutoff } = newest;
+  if (isTooLong && cutoff !== undefined) return { rows, lacksRows, newestFrom: cutoff };
+  return { rows, lacksRows, ...(!lacksRows && rows.length < seenRows && { totalRows: seenRows }) };
 }
 
 /** The rows that remain of a plot's result. */

@@ -3,11 +3,15 @@
 import type { Panel } from "@ringtide/proto";
 import { earlier, later, predicateOf, splitByTime, type TimeRange, withinRange } from "@ringtide/query";
 import {
+  type Call,
   callOf,
   callsIn,
   type Expression,
+  entryOf,
+  expressionsOf,
   fixTime,
   isAggregate,
+  isChoice,
   isTimeName,
   type SelectStatement,
   seriesIn,
@@ -83,6 +87,26 @@ export function allowsNewestFirst(select: SelectStatement): boolean {
   return isByTime && (subquery === undefined || allowsNewestFirst(subquery.select));
 }
 
+/** True if a later start of the range only removes the earlier rows. */
+export function hasIndependentRows(select: SelectStatement): boolean {
+  const dependsOnOthers = ({ function: name }: Call): boolean =>
+    isAggregate(name) || isChoice(name) || entryOf(name).kind === "shift";
+  const { subquery, fill } = select;
+  return subquery === undefined && fill.length === 0 && !expressionsOf(select).flatMap(callsIn).some(dependsOnOthers);
+}
+
+/** True if the items are stored series, and all their points are selected. */
+export function selectsStoredSeries({
+  items,
+  where,
+  withoutNull,
+  columnLimit,
+  columnOffset,
+}: SelectStatement): boolean {
+  const hasOtherClauses = (withoutNull ?? columnLimit ?? columnOffset) !== undefined;
+  return items.every(({ expression }) => isStored(expression)) && seriesIn(where).length === 0 && !hasOtherClauses;
+}
+
 /** True if the times of the rows are the starts of episodes or data-driven windows. */
 export function hasPeriods({ groupByRows, subquery }: SelectStatement): boolean {
   return groupByRows !== undefined || (subquery !== undefined && hasPeriods(subquery.select));
@@ -116,9 +140,9 @@ export function byDevice(select: SelectStatement): SelectStatement {
 /** One plain SELECT suits all kinds of panel: a value shows its last points, and a table its newest rows. */
 export function forKind(select: SelectStatement, kind: Panel["kind"]): SelectStatement {
   if (kind === "table" && selectsPoints(select)) return { ...select, descending: true, orderBy: orderByTime("desc") };
-  const { items, where, columnLimit, columnOffset } = select;
-  const isPlain = items.every(({ expression }) => isStored(expression)) && (columnLimit ?? columnOffset) === undefined;
-  return kind === "value" && isPlain && selectsWholeSeries(select) ? { ...lastOf(select), items, where } : select;
+  const { items, where } = select;
+  const isPlain = selectsStoredSeries(select) && selectsWholeSeries(select);
+  return kind === "value" && isPlain ? { ...lastOf(select), items, where } : select;
 }
 
 /** Returns SELECT LAST for the series that the statement selects or aggregates. */
