@@ -16,7 +16,7 @@ const { ip_white_list: _, ...OWN_ALLOW_KEYS } = ALLOW_KEYS;
 /** The keys for TLS and the allowlists. */
 const ACCESS = {
   tls: choice("off", ["off", "optional", "required"], {
-    help: "Encryption of all ports. `optional` accepts both plaintext and TLS, so that a running cluster can switch (docs/security.md).",
+    help: "Encryption of the client ports. `optional` accepts both plaintext and TLS, so that a running cluster can switch (docs/security.md).",
   }),
   tls_certificate: text("", "a file, or empty", anyText, {
     help: "PEM file with this node's certificate, followed by any intermediate certificates. It must be issued for cluster_rpc_ip. Changes to this file and the next two take effect without a restart.",
