@@ -23,7 +23,7 @@ it.skipIf(!hasChromium)("Connect counts rejected points, unreadable messages and
   await rest("insertTablet", { ...tablet, data_types: ["INT32"], values: [[1, "x", 3]] });
   await rest("insertTablet", { ...tablet, data_types: ["TEXT"], values: [["a", "b", "c"]] });
   await rest("nonQuery", { sql: "INSERT INTO root.rest.d(time, s, t) VALUES (4, 'x', 1), (5, 'y', 2)" });
-  await rest("query", { sql: "SELEC" });
+  await rest("query", { sql: "SELEC 'private'" });
 
   const page = await openConsole(cluster, { fragment: "#/connect" });
   await page.getByRole("table", { name: "Protocols" }).waitFor();
@@ -33,4 +33,7 @@ it.skipIf(!hasChromium)("Connect counts rejected points, unreadable messages and
     "MQTT | 3 points | 2 points and 1 unreadable message or part | 1",
     "IoTDB's REST API | 4 points | 6 points | 1",
   ]);
+  const reasons = (await rowsOf(page, "Rejections and adjustments")).join("\n");
+  expect(reasons).toContain("did you mean SELECT?");
+  expect(reasons, "other users do not see the statement").not.toContain("private");
 });

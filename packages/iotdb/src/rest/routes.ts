@@ -44,7 +44,9 @@ export function restRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const memory = new UserShares();
   const errorResponse = (error: RingtideError, status: number) => {
     host.calls.failed(error);
-    host.protocols.refused("rest", error.code, 1, error.message);
+    // The later lines of a message quote the statement.
+    const [example = ""] = error.message.split("\n", 1);
+    host.protocols.refused("rest", error.code, 1, example);
     return failure(error, status);
   };
   const ping = (request: HttpRequest) => {
