@@ -244,6 +244,31 @@ describe("with milliseconds", () => {
       await expect(client.query(`SELECT * FROM ringtide('${sql}')`)).rejects.toMatchObject({ code: "25006" });
   });
 
+  it("binds values of every kind in that SELECT", async () => {
+    const values = async (call: string, given: unknown[] = [], name?: string): Promise<unknown[]> => {
+      const query = { text: `SELECT v FROM ringtide(${call})`, values: given, ...(name && { name }) };
+      return (await client.query<{ v: unknown }>(query)).rows.map(({ v }) => v);
+    };
+    await tables.write("bound", "m,k=o'x v=1,a\\ b=5 1000\nm,k=y v=2 2000");
+    const byTag = "'SELECT sum(v) AS v FROM root.bound.** WHERE TAGS(k) IN ($k) GROUP BY LEVEL = 1', k => ";
+    for (const name of [undefined, "prepared"]) {
+      expect(await values(`${byTag}$1`, ["o'x"], name)).toEqual([1]);
+      expect(await values(`${byTag}$1`, ["y"], name)).toEqual([2]);
+    }
+    expect(await values(`${byTag}$1::text[]`, [["o'x", "y"]])).toEqual([3]);
+    const since = "'SELECT v AS v FROM root.bound.m.k:y WHERE time >= ? - ? AND v > ? LIMIT ?', $1::timestamptz";
+    expect(await values(`${since}, interval '1 day 1.5 seconds', -0.5, 1 + 1`, [new Date(86_403_500)])).toEqual([2]);
+    expect(await values(`${since}, interval '1 day 1.499 seconds', -0.5, 2`, [new Date(86_403_500)])).toEqual([]);
+    const named = "'SELECT ? AS v FROM ?.*', identifier($1), path($2)";
+    expect(await values(named, ["a b", "root.bound.m"])).toEqual([5]);
+    await insert("root.bound.raw", "BLOB", [Uint8Array.of(0x41, 0xfe)]);
+    const byBlob = "'SELECT count(v) AS v FROM root.bound.raw WHERE v = ?', from_hex($1::text)";
+    expect(await values(byBlob, ["41fe"])).toEqual(["1"]);
+    await expect(values(`${byTag}(SELECT 'y')`)).rejects.toMatchObject({ code: "0A000" });
+    await expect(values(`${byTag}path('root.*')`)).rejects.toThrow("without wildcards");
+    await expect(values("'SELECT v FROM root.a.m LIMIT ?', 1, 2")).rejects.toThrow("number of ? placeholders");
+  });
+
   it("has no rows for series that the user may not read", async () => {
     await tables.session.execute("CREATE USER reader 'a long password'");
     await tables.session.execute("GRANT USER reader PRIVILEGES READ_TIMESERIES ON root.a.m.k:x.v");

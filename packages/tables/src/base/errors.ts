@@ -19,6 +19,7 @@ export const SqlState = {
   syntaxError: "42601",
   undefinedObject: "42704",
   undefinedTable: "42P01",
+  indeterminateDatatype: "42P18",
   undefinedParameter: "42P02",
   duplicateCursor: "42P03",
   duplicateStatement: "42P05",

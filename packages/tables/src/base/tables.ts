@@ -23,7 +23,10 @@ export interface Table extends TableName {
 
 export type TableReference =
   | { readonly kind: "name"; readonly schema: string | undefined; readonly name: string }
-  | { readonly kind: "query"; readonly sql: string };
+  | QueryReference;
+
+/** `params` has the values of the placeholders, in the JSON that /sql takes. */
+export type QueryReference = { readonly kind: "query"; readonly sql: string; readonly params?: string };
 
 /** Inclusive bounds, in microseconds since 1970. */
 export interface TimeRange {

@@ -105,9 +105,14 @@ async function parse(connection: Connection, body: Reader): Promise<void> {
   const statement = prepare(input, types, MAX_PARAMETERS);
   session.requireUsable(statement.command);
   // The unnamed statement is usually executed at once, which finds the same errors with one request to the engine.
-  if (name !== "") await withTimeout(connection, () => describeStatement(connection, statement));
+  if (name !== "") await withTimeout(connection, () => describeStatement(connection, statement)).catch(unlessUnbound);
   session.addStatement(name, statement, sql.length);
   channel.send(message("1")); // ParseComplete
+}
+
+/** A statement whose columns depend on its values is described with each portal. */
+function unlessUnbound(error: unknown): void {
+  if (!(error instanceof SqlError && error.state === SqlState.indeterminateDatatype)) throw error;
 }
 
 function bind({ channel, session }: Connection, body: Reader): void {

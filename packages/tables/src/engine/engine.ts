@@ -18,11 +18,13 @@ import { toSqlError } from "./errors.ts";
 import { planLines, withoutExplain } from "./explain.ts";
 import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest, RouteRequest } from "./messages.ts";
 import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
+import { checkArguments, expressionOf, paramsOf } from "./query-arguments.ts";
 import { type Mention, nameOf, referenceOf, route } from "./routing.ts";
 import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
 import { substituteSettings } from "./settings.ts";
 import { readColumn } from "./vectors.ts";
 
+type Bindings = BoundStatement["parameters"];
 type Column = ValueType & { readonly name: string };
 
 const PLAN_COLUMN: Column = { name: "QUERY PLAN", scalar: TYPES.text, isArray: false };
@@ -77,11 +79,14 @@ export class Engine {
     if (kind === "route") return { kind: "done" };
     checkScanCount(mentions.length);
     substituteSettings(select, statement.settings.values);
-    this.#tables = mentions.map((node, table) => {
+    const bindings = kind === "execute" ? statement.parameters : undefined;
+    const oids = [...statement.parameterTypes];
+    this.#tables = [];
+    for (const [table, node] of mentions.entries()) {
       node.table = table;
-      return this.#call({ kind: "resolve", table, reference: referenceOf(node) });
-    });
-    const { parameterTypes: oids } = statement;
+      const params = await this.#takeParams(node, oids, bindings);
+      this.#tables.push(this.#call({ kind: "resolve", table, reference: { ...referenceOf(node), ...params } }));
+    }
     const types = await this.#cached(["parameters", this.#sql, this.#tables, oids], () =>
       parameterTypes(select, oids, (probe) => this.#probe(probe)),
     );
@@ -95,10 +100,7 @@ export class Engine {
       const columns = (await describe()).map(resultColumn);
       return { kind: "described", description: { parameterTypes: types.map(oidOf), columns } };
     }
-    const values = types.map((type, index) => {
-      const parameter = statement.parameters[index] ?? fail(SqlState.undefinedParameter, `$${index + 1} has no value`);
-      return literal(decodeParameter(parameter, type, index + 1), type);
-    });
+    const values = types.map((type, index) => boundValue(statement.parameters, index, type));
     // Values can change DuckDB's types, so the description decides. There is none if, say, a format is a parameter.
     const columns = await describe().catch(() => columnsWith(values));
     const bound = substitute(select, (index) => values[index] as Expression);
@@ -111,6 +113,30 @@ export class Engine {
       await this.#firstRow("ROLLBACK");
     }
     return { kind: "done" };
+  }
+
+  /**
+   * Removes the values from a call of `ringtide()`, and evaluates them. The types that it infers for their parameters go
+   * into `oids`. `bindings` is undefined before Bind.
+   */
+  async #takeParams(node: Mention, oids: number[], bindings?: Bindings): Promise<{ params?: string }> {
+    const given = node.type === "TABLE_FUNCTION" ? node.function.arguments.splice(1) : [];
+    if (given.length === 0) return {};
+    if (checkArguments(given) && bindings === undefined) {
+      const hint = "Describe the portal instead of the statement, or let the driver send the values as constants.";
+      fail(SqlState.indeterminateDatatype, "the columns of ringtide() are unknown until its values are bound", {
+        hint,
+      });
+    }
+    const select = await this.#selectOf(given.map(expressionOf));
+    const types = await parameterTypes(select, oids, (probe) => this.#probe(probe));
+    const bound = substitute(select, (index) => {
+      const type = types[index] as ValueType;
+      oids[index] = oidOf(type);
+      return boundValue(bindings ?? [], index, type);
+    });
+    applyDialect(bound, this.#sql, new Map());
+    return { params: await paramsOf(given, bound.node.select_list, (expressions) => this.#evaluate(expressions)) };
   }
 
   /** Undefined for a statement on the catalog whose syntax DuckDB does not know. */
@@ -152,9 +178,13 @@ export class Engine {
     return this.#cached(select, () => print(this.#connection, select));
   }
 
-  async #evaluate(expressions: Expression[]): Promise<(string | null)[]> {
+  async #selectOf(expressions: Expression[]): Promise<Select & { node: { select_list: Expression[] } }> {
     const { node } = await this.#cached("SELECT 1", () => parse(this.#connection, "SELECT 1"));
-    const select = { node: { ...node, select_list: expressions } };
+    return { node: { ...node, select_list: expressions } };
+  }
+
+  async #evaluate(expressions: Expression[]): Promise<(string | null)[]> {
+    const select = await this.#selectOf(expressions);
     return this.#firstRow(await this.#cached(select, () => print(this.#connection, select)));
   }
 
@@ -240,6 +270,11 @@ export class Engine {
     result.closeSync();
     return row as (string | null)[];
   }
+}
+
+function boundValue(bindings: Bindings, index: number, type: ValueType): Expression {
+  const parameter = bindings[index] ?? fail(SqlState.undefinedParameter, `$${index + 1} has no value`);
+  return literal(decodeParameter(parameter, type, index + 1), type);
 }
 
 function columnsOf(prepared: DuckDBPreparedStatement, names: readonly string[]): Column[] {

@@ -51,10 +51,13 @@ export function route(select: Select, sql: string): Mention[] | undefined {
 
 export function referenceOf(node: Mention): TableReference {
   if (node.type === "TABLE_FUNCTION") {
-    const [text, extra] = argumentsOf(node.function);
+    const [text] = argumentsOf(node.function);
     const isString = text?.class === "CONSTANT" && text.literal.kind === "STRING";
-    if (isString && !extra) return { kind: "query", sql: text.literal.text };
-    throw new SqlError(SqlState.featureNotSupported, "ringtide() takes one string constant, and no parameters");
+    if (isString) return { kind: "query", sql: text.literal.text };
+    throw new SqlError(
+      SqlState.featureNotSupported,
+      "ringtide() takes a string constant, and then the values of its placeholders",
+    );
   }
   const { path } = node.qualified_name;
   const qualifiers = path.slice(path.length > 2 && path[0]?.toLowerCase() === DATABASE ? 1 : 0, -1);

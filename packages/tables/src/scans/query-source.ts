@@ -1,22 +1,27 @@
 /* The table function `ringtide('…')`: the result of one SELECT in Ringtide's SQL. */
 
-import type { Result } from "@ringtide/client";
-import { firstWordOf, hasInto, type Precision } from "@ringtide/common";
+import type { Result, SqlParameters } from "@ringtide/client";
+import { firstWordOf, hasInto, type Precision, parametersOfJson, parseExactJson } from "@ringtide/common";
 import { type Column, type ColumnBatch, decodedBytesOf, type TimeVector } from "@ringtide/tsfile";
 import { SqlError, SqlState } from "../base/errors.ts";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
-import type { TableColumn, TableSource, Vector } from "../base/tables.ts";
+import type { QueryReference, TableColumn, TableSource, Vector } from "../base/tables.ts";
 import { type ClusterAccess, execute } from "./series-source.ts";
 import { columnTypeOf, tickVector, timeVector, valueVector } from "./vectors.ts";
 
 /** Only running a query reveals its columns. A result up to this size is kept, so that the scan need not run it again. */
 const MAX_KEPT_BYTES = 1024 * 1024;
 
-export async function openQuery(access: ClusterAccess, sql: string, signal: AbortSignal): Promise<TableSource> {
+export async function openQuery(
+  access: ClusterAccess,
+  { sql, params }: QueryReference,
+  signal: AbortSignal,
+): Promise<TableSource> {
   if (firstWordOf(sql) !== "SELECT" || hasInto(sql))
     throw new SqlError(SqlState.readOnly, "ringtide('…') takes one SELECT without INTO: send other statements to /sql");
   const precision = access.session.cluster.precision as Precision;
-  const first = await execute(access, sql, signal);
+  const parameters = params === undefined ? undefined : parametersOf(params);
+  const first = await execute(access, sql, signal, parameters);
   const kept = await readIfSmall(first);
   const columns = columnsOf(first, precision);
   const vectorOf = (batch: ColumnBatch, at: number): Vector => {
@@ -30,9 +35,9 @@ export async function openQuery(access: ClusterAccess, sql: string, signal: Abor
   };
   return {
     table: { kind: "query", schema: "", name: "ringtide", columns },
-    explain: () => [sql],
+    explain: () => (params === undefined ? [sql] : [sql, `params: ${params}`]),
     async *read(scan, scanSignal, notice) {
-      const result = kept === undefined ? await execute(access, sql, scanSignal) : first;
+      const result = kept === undefined ? await execute(access, sql, scanSignal, parameters) : first;
       if (JSON.stringify(result.columns) !== JSON.stringify(first.columns)) {
         await result.cancel();
         throw new SqlError("40001", "the columns of ringtide('…') changed during the statement: run it again");
@@ -44,6 +49,11 @@ export async function openQuery(access: ClusterAccess, sql: string, signal: Abor
       for (const note of result.notes.slice(notes.length)) notice(note);
     },
   };
+}
+
+function parametersOf(params: string): SqlParameters {
+  const parameters = parametersOfJson(parseExactJson(params));
+  return "get" in parameters ? Object.fromEntries(parameters) : parameters;
 }
 
 async function readIfSmall(result: Result): Promise<readonly ColumnBatch[] | undefined> {

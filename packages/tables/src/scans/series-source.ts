@@ -1,6 +1,6 @@
 /* Reads a table of series with ALIGN BY DEVICE ALL AS, as rows or as partial aggregates, or with SELECT LAST. */
 
-import type { ExecuteOptions, Result, Session } from "@ringtide/client";
+import type { ExecuteOptions, Result, Session, SqlParameters } from "@ringtide/client";
 import { hasCode, type Precision } from "@ringtide/common";
 import { type Column, type ColumnBatch, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
@@ -19,8 +19,14 @@ export function execute(
   { session, consistency, timeoutMs = 0 }: ClusterAccess,
   sql: string,
   signal: AbortSignal,
+  parameters?: SqlParameters,
 ): Promise<Result> {
-  return session.execute(sql, { signal, timeoutMs, ...(consistency && { consistency }) });
+  return session.execute(sql, {
+    signal,
+    timeoutMs,
+    ...(parameters && { parameters }),
+    ...(consistency && { consistency }),
+  });
 }
 
 /** The first item is the row marker, or the time of its first point. */

@@ -93,11 +93,7 @@ export class Schema {
     signal: AbortSignal,
   ): Promise<TableSource> {
     if (reference.kind === "query")
-      return await openQuery(
-        { ...this.#options, session: await this.#options.sessionIn(timeZone) },
-        reference.sql,
-        signal,
-      );
+      return await openQuery({ ...this.#options, session: await this.#options.sessionIn(timeZone) }, reference, signal);
     const { schema, name } = reference;
     const schemas = schema === undefined ? searchPath : [schema];
     // Most names spell their path, and need no listing.
