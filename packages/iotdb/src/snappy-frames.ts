@@ -1,15 +1,11 @@
-import { asRingtideError, type Clock, concatBytes, Pacer, RingtideError } from "@ringtide/common";
-import { decodeSnappyInSteps, snappyLength } from "@ringtide/common/node";
+import { asRingtideError, type Clock, concatBytes, inTurns, Pacer, RingtideError } from "@ringtide/common";
+import { decodeSnappyInSteps, snappyElements, snappyHead, snappyLength } from "@ringtide/common/node";
 import { FRAME_HEAD_BYTES, startsCall } from "@ringtide/thrift";
-import { snappyCompress } from "hyparquet-writer/src/snappy.js";
 
 /*
  * IoTDB's "advanced compression": the payload of every frame, in both directions, is one block in Snappy's raw format.
  * Such a block is the decompressed length as a varint, followed by literals and copies.
  */
-
-/** A response is compressed in parts of this size, so that the event loop runs in between. */
-const PART_BYTES = 256 * 1024;
 
 /** Literals of more than this many bytes have their length in 1 to 4 bytes after their tag. */
 const SHORT_LITERAL_BYTES = 60;
@@ -66,23 +62,9 @@ function malformed(error: unknown): RingtideError {
 
 /** Converts a plain frame, with its header, to a Snappy frame. */
 export async function compressFrame(plain: Uint8Array, clock: Clock): Promise<Uint8Array> {
-  const pacer = new Pacer(clock);
   const message = plain.subarray(FRAME_HEAD_BYTES);
-  const parts: Uint8Array[] = [new Uint8Array(FRAME_HEAD_BYTES), varint(message.length)];
-  for (let at = 0; at < message.length; at += PART_BYTES) {
-    // Copies count their offsets backward, so the elements of several blocks together form one block.
-    const block = snappyCompress(message.subarray(at, at + PART_BYTES));
-    parts.push(block.subarray(varintBytes(block)));
-    await pacer.pace();
-  }
-  const frame = concatBytes(parts);
+  const elements = await inTurns(clock, snappyElements(message));
+  const frame = concatBytes([new Uint8Array(FRAME_HEAD_BYTES), snappyHead(message.length), ...elements]);
   new DataView(frame.buffer, frame.byteOffset).setUint32(0, frame.length - FRAME_HEAD_BYTES);
   return frame;
-}
-
-function varint(value: number): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  for (; rest >= 0x80; rest >>>= 7) bytes.push(0x80 | (rest & 0x7f));
-  return Uint8Array.of(...bytes, rest);
 }

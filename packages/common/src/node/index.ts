@@ -9,7 +9,6 @@ export { checkWritable, createDisk, type DiskOptions, type FsyncObserver, type R
 export { asDiskError, diskError, NO_HARD_LINKS } from "./disk-errors.ts";
 export * from "./garbage-collection.ts";
 export * from "./kv.ts";
-export { decodeSnappy, decodeSnappyInSteps, snappyLength } from "./kv-format.ts";
 export * from "./logger.ts";
 export { machineMemory, openFileLimit } from "./machine-limits.ts";
 export * from "./metrics.ts";
@@ -42,4 +41,5 @@ export { lowerThreadPriority } from "./platform/thread-priority.ts";
 export * from "./private-files.ts";
 export * from "./random.ts";
 export * from "./run-file.ts";
+export * from "./snappy.ts";
 export * from "./tls-flags.ts";

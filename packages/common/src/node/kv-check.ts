@@ -2,7 +2,8 @@ import { type FileHandle, open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { RingtideError } from "../errors.ts";
 import { guarded, hasErrno } from "./disk-errors.ts";
-import { decodeSnappy, maskedCrc, readLog, VarintReader } from "./kv-format.ts";
+import { maskedCrc, readLog, VarintReader } from "./kv-format.ts";
+import { decodeSnappy } from "./snappy.ts";
 
 /** The fields of an edit in LevelDB's MANIFEST (db/version_edit.cc). */
 const Tag = {
