@@ -6,6 +6,7 @@ export { INFLUX_HEADERS, INFLUX_VERSION, influxResponse } from "./influx.ts";
 export { JsonShape, whyNotJson } from "./json.ts";
 export { notesHeader } from "./notes-header.ts";
 export { checksWrites } from "./probes.ts";
+export { prometheusDatabase, prometheusFailure, SnappyBody } from "./prometheus.ts";
 export { textResponse } from "./response.ts";
 export type { HttpRequest, HttpResponse, LoggedIn, Method, PublicRoute, Route, UserRoute } from "./route.ts";
 export { HttpServer } from "./server.ts";

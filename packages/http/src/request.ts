@@ -99,10 +99,10 @@ export class IncomingRequest implements HttpRequest {
     return Array.isArray(value) ? value.join(", ") : value;
   }
 
-  /** Returns undefined for an encoding that the server cannot decode. */
-  get encoding(): "identity" | "gzip" | undefined {
+  /** Returns undefined for an encoding that no route takes. */
+  get encoding(): "identity" | "gzip" | "snappy" | undefined {
     const encoding = this.header("content-encoding")?.toLowerCase() || "identity";
-    if (encoding === "identity") return encoding;
+    if (encoding === "identity" || encoding === "snappy") return encoding;
     return encoding === "gzip" || encoding === "x-gzip" ? "gzip" : undefined;
   }
 
@@ -126,6 +126,10 @@ export class IncomingRequest implements HttpRequest {
     if (bytes >= this.#bufferedBytes) return;
     this.#parts.budget.give(this, this.#bufferedBytes - bytes);
     this.#bufferedBytes = bytes;
+  }
+
+  bytes(maxBytes: number): Promise<Uint8Array> {
+    return this.#whole(maxBytes, false, undefined);
   }
 
   text(maxBytes: number): Promise<string> {
@@ -167,22 +171,27 @@ export class IncomingRequest implements HttpRequest {
   async #text(maxBytes: number, shape: JsonShape | undefined): Promise<string> {
     // Clients of InfluxDB post their queries in the URL, and waiting for an empty body costs a part of a small query.
     if (!this.#hasBody && this.encoding === "identity") return "";
-    if (this.encoding === "identity" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of this.#decoded(true)) {
-      if (this.#bufferedBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
-      shape?.check(chunk);
-      this.#hold(chunk.length);
-      chunks.push(chunk);
-    }
+    const bytes = await this.#whole(maxBytes, true, shape);
     try {
-      return UTF8.decode(Buffer.concat(chunks));
+      return UTF8.decode(bytes);
     } catch {
       throw new RingtideError("REQUEST_INVALID", "the body is not valid UTF-8: convert it to that encoding");
     }
   }
 
-  #hold(bytes: number): void {
+  async #whole(maxBytes: number, isText: boolean, shape: JsonShape | undefined): Promise<Uint8Array> {
+    if (this.encoding !== "gzip" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of this.#decoded(isText)) {
+      if (this.#bufferedBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
+      shape?.check(chunk);
+      this.keepAlso(chunk.length);
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks);
+  }
+
+  keepAlso(bytes: number): void {
     if (this.#isReleased) throw ANSWERED;
     if (bytes === 0) return;
     this.#parts.budget.take(this, bytes, this.#bufferedBytes);

@@ -4,7 +4,7 @@ export type Method = "GET" | "POST";
 
 export type MemoryWait = (memory: Promise<void>) => Promise<void>;
 
-/** A request whose head has arrived. Its body can be read once, by one of the four methods. */
+/** A request whose head has arrived. Its body can be read once, by one of its methods. */
 export interface HttpRequest {
   /** HEAD counts as GET. */
   readonly method: Method;
@@ -33,6 +33,10 @@ export interface HttpRequest {
   binaryChunks(): AsyncIterable<Uint8Array>;
   /** Declares that the route still holds only this much of the chunks, so that other requests can use the memory. */
   keepOnly(bytes: number): void;
+  /** Declares that the route holds this much more, such as what it decompresses. Throws OVERLOADED at the node's limit. */
+  keepAlso(bytes: number): void;
+  /** The whole body, in any format. Throws at once if it is longer than `maxBytes`. */
+  bytes(maxBytes: number): Promise<Uint8Array>;
   /** The whole body as text. Throws at once if it is longer than `maxBytes`. */
   text(maxBytes: number): Promise<string>;
   /** The whole body, parsed. Throws if it is longer than `maxBytes`, nested too deeply or not JSON. */
@@ -88,6 +92,8 @@ export interface UserRoute<Caller> extends RouteBase {
    * ends soon by itself, so the server does not check whether its client has left, unless the route calls `abandoned`.
    */
   readonly hasDeadline?: boolean;
+  /** Set if the bodies are Snappy blocks, which the route decompresses. It then takes no gzip. */
+  readonly takesSnappy?: boolean;
   /** Replaces the port's login. The rules for foreign pages and for requests without a password still apply. */
   readonly logIn?: (request: HttpRequest) => Promise<LoggedIn<Caller>>;
   /**

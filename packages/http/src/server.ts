@@ -247,9 +247,10 @@ export class HttpServer<Caller> {
       const distrust = login.hasPassword ? undefined : await this.#access.untrusted(request);
       if (distrust !== undefined) throw login.refusal?.() ?? distrust;
       this.#charge(exchange, this.#options.userOf(login.caller));
-      if (request.encoding === undefined)
+      const compression = route.takesSnappy === true ? "snappy" : "gzip";
+      if (request.encoding !== compression && request.encoding !== "identity")
         return route.errorResponse(
-          new RingtideError("REQUEST_INVALID", "Content-Encoding must be gzip or absent"),
+          new RingtideError("REQUEST_INVALID", `Content-Encoding must be ${compression} or absent`),
           415,
           request,
         );

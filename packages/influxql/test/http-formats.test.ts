@@ -3,7 +3,7 @@ import { columnFromValues, DataType, timesFromBigints } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import type { Table } from "../src/context.ts";
 import { CsvWriter } from "../src/http/csv.ts";
-import { ResponseMemory } from "../src/http/formats.ts";
+import { messagePackMemory } from "../src/http/formats.ts";
 import { MessagePackWriter } from "../src/http/message-pack.ts";
 import { ResultWriter } from "../src/http/results.ts";
 import type { Writer } from "../src/http/writer.ts";
@@ -69,7 +69,7 @@ it("CSV quotes texts, has no exponents, and shows errors", () => {
 });
 
 it("bounds each buffered response and their sum, and releases that of a client that has gone", () => {
-  const memory = new ResponseMemory();
+  const memory = messagePackMemory();
   const others = new AbortController();
   for (let i = 0; i < 4; i++) memory.account("ann", others.signal)(64 << 20);
   const ofBob = memory.account("bob", new AbortController().signal);

@@ -4,3 +4,4 @@ export { mqttEndpoint } from "./mqtt/endpoint.ts";
 export { previewMessage } from "./mqtt/preview.ts";
 export { checkedRule, migratedRule, nameOfSetting, REMOVED_SETTING } from "./mqtt/rule-syntax.ts";
 export { inPrecedence, ruleFor, suggestedRule } from "./mqtt/topics.ts";
+export { remoteWriteRoutes } from "./prometheus/routes.ts";

@@ -22,6 +22,8 @@ const NAMES: Readonly<Record<string, string>> = {
   line: "line protocol",
   mqtt: "MQTT",
   influxql: "InfluxQL",
+  prometheus: "Prometheus's remote write",
+  prometheus_read: "Prometheus's remote read",
 };
 
 export function protocolsText(totals: readonly Totals[]): string {
@@ -35,8 +37,8 @@ function topicText({ topic, count }: { readonly topic: string; readonly count: n
 
 function linesOf({ protocol, points, writtenAgoMs, refused, adjusted }: Totals): readonly string[] {
   const last = writtenAgoMs === undefined ? "" : `, last ${durationText(writtenAgoMs)} ago`;
-  // InfluxQL only reads.
-  const written = protocol === "influxql" ? "" : ` ${counted(points, "point")} written${last}`;
+  const onlyReads = protocol === "influxql" || protocol === "prometheus_read";
+  const written = onlyReads ? "" : ` ${counted(points, "point")} written${last}`;
   const eventLines = (verb: string, events: Totals["refused"]) =>
     events.flatMap(({ reason, count, agoMs, node, example, advice, topics }) => [
       wrapped(

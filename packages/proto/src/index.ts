@@ -30,6 +30,7 @@ export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";
 export type * from "./disks.ts";
 export * from "./exports.ts";
+export { FieldReader, fieldTag } from "./field-reader.ts";
 export * from "./generated/types.ts";
 export type * from "./jobs.ts";
 export type * from "./mqtt-rules.ts";

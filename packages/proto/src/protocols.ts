@@ -1,10 +1,12 @@
 /** What one protocol has written, rejected and adjusted on a node since the node started. */
 export interface ProtocolStatus {
-  /** `sql`, `rest`, `line` or `mqtt`. Later releases may add others. */
+  /** `sql`, `rest`, `line`, `mqtt` or `prometheus`. Later releases may add others. */
   readonly protocol: string;
   readonly points: number;
   /** The time since the last write. Absent if there was none. */
   readonly writtenAgoMs?: number;
+  /** For `prometheus`, the paths of up to 20 databases that were written in the last minutes. */
+  readonly databases?: readonly string[];
   /** Rejected requests, messages, lines and fields, by error code. */
   readonly refused: readonly ProtocolEvents[];
   /** Input that was changed or skipped without an error. */

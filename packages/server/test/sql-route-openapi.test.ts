@@ -12,8 +12,8 @@ import { OPENAPI } from "../src/sql-route/openapi.ts";
 
 const FILE = join(import.meta.dirname, "../../../docs/openapi.json");
 
-/** The routes of IoTDB's REST API, which that project describes, and those that only refuse Flux and Prometheus. */
-const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$|api\/v1\/prom\/)/;
+/** The routes of IoTDB's REST API, which that project describes, and those that only refuse Flux and PromQL. */
+const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$|api\/v1\/(?:query|label|series))/;
 
 it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.

@@ -65,8 +65,11 @@ export interface Caller {
   readonly logInMs?: number;
 }
 
-/** The protocols that metrics and `doctor` report on. `line` is line protocol over HTTP, `rest` is IoTDB's REST API. */
-export type Protocol = "sql" | "rest" | "line" | "mqtt" | "influxql";
+/**
+ * The protocols that metrics and `doctor` report on. `line` is line protocol over HTTP, `rest` is IoTDB's REST API, and
+ * `prometheus` is remote write.
+ */
+export type Protocol = "sql" | "rest" | "line" | "mqtt" | "influxql" | "prometheus" | "prometheus_read";
 
 /** Why a protocol changed or skipped input that it did not refuse. */
 export type Adjustment =
@@ -74,6 +77,9 @@ export type Adjustment =
   | "timeCollided"
   | "timeIn1970"
   | "fieldRenamed"
+  | "metadataSkipped"
+  | "exemplarSkipped"
+  | "histogramSkipped"
   | "retainedSkipped"
   | "systemTopicSkipped"
   | "valueSkipped"
@@ -109,7 +115,8 @@ export interface TopicCount {
 
 /** Counts what each protocol wrote, refused and adjusted. Call it once per batch and reason, never per point. */
 export interface ProtocolCounts {
-  written(protocol: Protocol, points: number): void;
+  /** `database` is the path of one whose series keep changing, so that `doctor` can check that they expire. */
+  written(protocol: Protocol, points: number, database?: string): void;
   /** Counts whole requests, unless there is a `unit`. `example` says what was wrong with one of them. */
   refused(
     protocol: Protocol,

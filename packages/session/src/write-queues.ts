@@ -25,6 +25,7 @@ const HTTP: Policy = { maxWaitMs: 30_000, retryAfterMs: 10_000 };
 const BACKPRESSURE: Policy = { maxWaitMs: 30_000 };
 const POLICIES = {
   line: HTTP,
+  prometheus: HTTP,
   sql: HTTP,
   rest: HTTP,
   // By default, the client library gives up on an attempt after 10 s, and does not tell the node.

@@ -18,6 +18,7 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { publishAs } from "../../support/mqtt-publisher.ts";
+import { readRequest, writeRequest } from "../../support/prometheus-messages.ts";
 import { basic, send } from "../http/support.ts";
 import { WRITING_STATEMENTS } from "../influxql/writing-statements.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
@@ -191,7 +192,7 @@ const GRAFANA_BODIES = {
 };
 
 /** A path, the body if it is a POST, and the statement if the privilege depends on it. */
-type Request = readonly [path: string, body?: string | undefined, statement?: string | undefined];
+type Request = readonly [path: string, body?: string | Uint8Array | undefined, statement?: string | undefined];
 
 function iotdbRequests(api: string, bodies: Readonly<Record<string, object | undefined>>): Request[] {
   return ["v1", "v2"].flatMap((version) =>
@@ -209,6 +210,10 @@ const REQUESTS: readonly Request[] = [
   ["/write?db=a", LINE],
   ["/api/v2/write?bucket=a", LINE],
   ["/api/v3/write_lp?db=a", LINE],
+  ...["/api/v1", "/api/v1/prom"].flatMap((api): Request[] => [
+    [`${api}/write?db=a`, writeRequest([{ labels: { __name__: "d" }, samples: [[1, 1]] }])],
+    [`${api}/read?db=a`, readRequest([["__name__", "=", "d"]])],
+  ]),
   ["/query?q=SHOW+DATABASES", undefined, "SHOW DATABASES"],
   ["/query?db=a&q=SHOW+TAG+KEYS", undefined, "SHOW TAG KEYS"],
   ["/query?db=a&q=SELECT+s+FROM+d", undefined, "SELECT"],
@@ -282,11 +287,11 @@ async function rowsOfRoutes(): Promise<Call[]> {
   return rows;
 }
 
-it("the table has every HTTP route, except those that only refuse the table model, Flux or Prometheus", async () => {
+it("the table has every HTTP route, except those that only refuse the table model or Flux", async () => {
   // The list omits the console's calls, which are no public API. test/e2e/console checks their privileges.
   const { text } = await send(`http://${node().http}/unknown`);
   const listed = text.match(/(?<=\s)\/[\w/{}-]+(?:\.json)?/g) ?? [];
-  const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query|api\/v1\/prom\/)/.test(path));
+  const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query)/.test(path));
   expect(new Set(mounted)).toEqual(new Set([...PAGES, ...[...REQUESTS, LIVE, NEXT_CHANGES].map(routeOf)]));
 });
 

@@ -84,6 +84,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     const [iotdb, mqtt] = [addressOf(first?.iotdb ?? ""), addressOf(first?.mqtt ?? "")];
     for (const [name, address] of Object.entries({
       Telegraf: cluster.nodes.map(({ influx }) => `"http://${influx}"`).join(", "),
+      Prometheus: `- url: http://${first?.http}/api/v1/write\n`,
       Grafana: `url: http://${first?.influx}\n`,
       MQTT: `-h ${mqtt.host} -p ${mqtt.port} `,
       Python: `Session("${iotdb.host}", ${iotdb.port}, `,

@@ -92,11 +92,6 @@ describe("a request", () => {
     expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining("Flux is not supported")]);
   });
 
-  it.each(["write", "read"])("for remote %s of Prometheus is refused by name", async (name) => {
-    const { status, text } = await send(`${client.url}/api/v1/prom/${name}?db=db`, "x");
-    expect([status, text]).toEqual([400, expect.stringContaining("Prometheus are not supported")]);
-  });
-
   it("runs its statements in order, and none after an error", async () => {
     const q = `${POINTS}; SELECT v FROM absent;\nSELECT v FROM nowhere..m; CREATE DATABASE later`;
     const error = expect.stringMatching(/^database not found: nowhere.*later statements were not executed/);

@@ -7,6 +7,7 @@ import { httpUrlOf, mqttAddressOf, ProtocolCluster } from "../../robustness/supp
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { Publisher } from "../../support/mqtt-publisher.ts";
+import { writeRequest } from "../../support/prometheus-messages.ts";
 
 const TIME = 1_700_000_000_000;
 /** An acknowledgement that is wrongly sent would arrive within this time. */
@@ -83,7 +84,7 @@ const CAUSES: readonly Cause[] = [
 ];
 
 /** One request for each route that inserts. Each writes one point to a series of its own. */
-function requestsFor(name: string): readonly (readonly [path: string, body: string])[] {
+function requestsFor(name: string): readonly (readonly [path: string, body: string | Uint8Array])[] {
   const device = `root.mqtt.${name}`;
   const tablet = { device, timestamps: [TIME], measurements: ["tablet"], data_types: ["DOUBLE"], values: [[1.5]] };
   const records = {
@@ -97,13 +98,14 @@ function requestsFor(name: string): readonly (readonly [path: string, body: stri
     ["/write?db=mqtt", `${name} v1=1.5 ${TIME}000000`],
     ["/api/v2/write?bucket=mqtt", `${name} v2=1.5 ${TIME}000000`],
     ["/api/v3/write_lp?db=mqtt", `${name} v3=1.5 ${TIME}000000`],
+    ["/api/v1/write?db=mqtt", writeRequest([{ labels: { __name__: name }, samples: [[TIME, 1.5]] }])],
     ["/rest/v2/insertTablet", JSON.stringify({ ...tablet, is_aligned: false })],
     ["/rest/v2/insertRecords", JSON.stringify({ ...records, is_aligned: false })],
     ["/rest/v2/nonQuery", JSON.stringify({ sql: `INSERT INTO ${device}(time, statement) VALUES (${TIME}, 1.5)` })],
   ];
 }
 
-async function post(url: string, path: string, body: string) {
+async function post(url: string, path: string, body: string | Uint8Array) {
   const sinceMs = performance.now();
   const answer = await send(url + path, body, { "content-type": "application/json" });
   return { ...answer, path, tookMs: Math.round(performance.now() - sinceMs) };

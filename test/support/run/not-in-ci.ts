@@ -25,6 +25,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     files: "test/e2e/access/{credentials,exports,first-password,root-password,senders,tls-scripts}.test.ts",
     packages: ["session", "program", "rpc", "certs"],
   },
+  { files: "test/e2e/prometheus/programs.test.ts", packages: ["ingest", "influxql", "http"] },
   { files: "test/e2e/access/certificate-expiry.test.ts", packages: ["rpc", "certs", "server"] },
   { files: "test/e2e/operations/open-file-limit.test.ts", packages: ["rpc", "http", "cluster", "server"] },
   { files: "packages/testkit/test/alert-blind-spots.long.test.ts", packages: ["session"] },

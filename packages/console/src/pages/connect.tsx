@@ -63,6 +63,8 @@ const PROTOCOLS: Readonly<Record<string, readonly [title: string, unit?: string]
   iotdb: ["IoTDB's clients", "row"],
   rest: ["IoTDB's REST API", "point"],
   influxql: ["InfluxQL"],
+  prometheus: ["Prometheus's remote write", "point"],
+  prometheus_read: ["Prometheus's remote read"],
 };
 
 const titleOf = (protocol: string): string => PROTOCOLS[protocol]?.[0] ?? protocol;

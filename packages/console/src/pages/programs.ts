@@ -6,7 +6,17 @@
 import type { ConsoleLogin, ConsolePort } from "@ringtide/proto";
 import { type Address, addressesOf, httpUrl } from "../ui/addresses.ts";
 
-export const PROGRAMS = ["curl", "Telegraf", "Grafana", "MQTT", "Python", "Java", "Node.js", "psql"] as const;
+export const PROGRAMS = [
+  "curl",
+  "Telegraf",
+  "Prometheus",
+  "Grafana",
+  "MQTT",
+  "Python",
+  "Java",
+  "Node.js",
+  "psql",
+] as const;
 export type Program = (typeof PROGRAMS)[number];
 
 /** An instruction, and the text to copy. */
@@ -61,6 +71,28 @@ const EXAMPLES: Readonly<Record<Program, Example>> = {
   bucket = "telegraf"${tls('\n  tls_ca = "ca.crt"')}`,
       ],
     ],
+  },
+  Prometheus: {
+    ports: ["http", "influx"],
+    storageGroup: "root.prometheus",
+    steps: ({ url, login, tls, user, password }) => {
+      const access =
+        login(`\n    basic_auth: {username: "${user}", password: "${password}"}`) +
+        tls("\n    tls_config: {ca_file: ca.crt}");
+      return [
+        [
+          "Limit how long samples and ended series are kept, in SQL:",
+          "CREATE DATABASE root.prometheus WITH TTL=90d, EXPIRE_SERIES=true",
+        ],
+        [
+          "Add this to prometheus.yml, and restart Prometheus:",
+          `remote_write:
+  - url: ${url()}/api/v1/write${access}
+remote_read:
+  - url: ${url()}/api/v1/read${access}`,
+        ],
+      ];
+    },
   },
   Grafana: {
     ports: ["influx", "http"],

@@ -1,6 +1,6 @@
 import { asRingtideError, type Clock, hasCode, Pacer, type RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
-import type { Caller, EndpointHost, Session } from "@ringtide/session";
+import type { Caller, EndpointHost, Protocol, Session } from "@ringtide/session";
 import type { Statement } from "../ast.ts";
 import type { Context, StatementContext } from "../context.ts";
 import type { NamesCache } from "../names/index.ts";
@@ -22,9 +22,13 @@ interface ExecutionParts {
 }
 
 /** Counts a failed request or statement. */
-export function countFailure({ calls, protocols }: EndpointHost, error: RingtideError): void {
+export function countFailure(
+  { calls, protocols }: EndpointHost,
+  error: RingtideError,
+  protocol: Protocol = "influxql",
+): void {
   calls.failed(error);
-  if (error.code !== "QUERY_CANCELLED") protocols.refused("influxql", error.code, 1, error.message);
+  if (error.code !== "QUERY_CANCELLED") protocols.refused(protocol, error.code, 1, error.message);
 }
 
 /** Runs the statements of one request in order, until one fails. */
@@ -146,19 +150,10 @@ export class Execution {
 
   #contextFor(run: StatementRun, session: Session, text: string): StatementContext {
     const { host, names, caller, asked } = this.#parts;
-    const { metaState, record } = caller.node.cluster;
+    const { record } = caller.node.cluster;
     const query: Context["query"] = (statement) => run.query(statement);
     const { database, policy } = asked;
-    const accessChanges = () => metaState.access.changes + metaState.policies.changes + metaState.widenings;
-    const lastDeletionMs = metaState.deletions.list.at(-1)?.atMs;
-    const visible = names.namesFor({
-      database,
-      policy,
-      query,
-      user: caller.principal.name,
-      accessChanges,
-      lastDeletionMs,
-    });
+    const visible = names.namesOf(caller, { database, policy, query });
     const note = (one: string): void => void this.notes.add(one);
     const perform: StatementContext["perform"] = async (sql, shownAs) => {
       const tree = typeof sql === "string" ? await caller.node.sessions.parse(session, sql) : sql;

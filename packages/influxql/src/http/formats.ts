@@ -1,12 +1,12 @@
 /* Chooses among JSON, CSV and MessagePack. */
 
 import { encode } from "@msgpack/msgpack";
-import { bytesText, type Precision, RingtideError, UserShares } from "@ringtide/common";
+import type { Precision } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, Route } from "@ringtide/http";
-import { FIRST_PIECE_BYTES } from "@ringtide/tsfile/text";
 import { CsvWriter, csvError } from "./csv.ts";
 import { MessagePackWriter } from "./message-pack.ts";
 import { formatOf, type QueryRequest } from "./request.ts";
+import { ResponseMemory } from "./response-memory.ts";
 import { ResultWriter } from "./results.ts";
 import type { Writer } from "./writer.ts";
 
@@ -37,28 +37,11 @@ export function withWriteErrorFormats<Caller>(route: Route<Caller>): Route<Calle
   } as Route<Caller>;
 }
 
-/** Limits the memory of a node's responses that cannot be streamed. */
-export class ResponseMemory {
-  readonly #bytes = new UserShares();
-
-  /** Returns a function that sets the size of one response. It must be set to 0 in the end, unless `signal` aborts. */
-  account(user: string, signal: AbortSignal): (bytes: number) => void {
-    let bufferedBytes = 0;
-    const release = (): void => hold(0);
-    const hold = (bytes: number): void => {
-      const counted = bytes <= FIRST_PIECE_BYTES || signal.aborted ? 0 : bytes;
-      if (bytes > MAX_RESPONSE_BYTES)
-        throw new RingtideError(
-          "QUERY_TOO_LARGE",
-          `the MessagePack response exceeds ${bytesText(MAX_RESPONSE_BYTES)}: use chunked=true, or JSON`,
-        );
-      if (counted > bufferedBytes && this.#bytes.exceeds(user, counted - bufferedBytes, MAX_NODE_BYTES))
-        throw new RingtideError("OVERLOADED", "the node holds too many large MessagePack responses: retry later");
-      if (bufferedBytes === 0 && counted > 0) signal.addEventListener("abort", release);
-      if (bufferedBytes > 0 && counted === 0) signal.removeEventListener("abort", release);
-      this.#bytes.add(user, counted - bufferedBytes);
-      bufferedBytes = counted;
-    };
-    return hold;
-  }
+export function messagePackMemory(): ResponseMemory {
+  return new ResponseMemory({
+    what: "MessagePack",
+    advice: "use chunked=true, or JSON",
+    maxResponseBytes: MAX_RESPONSE_BYTES,
+    maxNodeBytes: MAX_NODE_BYTES,
+  });
 }

@@ -10,14 +10,16 @@ import {
 import type { Caller, EndpointHost } from "@ringtide/session";
 import { splitText } from "@ringtide/sql";
 import { NamesCache } from "../names/index.ts";
+import { remoteReadRoutes } from "../prometheus/routes.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { PreparedQueries } from "../syntax/prepared.ts";
-import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
+import { NO_FLUX } from "../syntax/refusals.ts";
 import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
-import { errorInFormat, ResponseMemory, writerFor } from "./formats.ts";
+import { errorInFormat, messagePackMemory, writerFor } from "./formats.ts";
 import { indenter } from "./indenter.ts";
 import { formOf, readRequest } from "./request.ts";
+import type { ResponseMemory } from "./response-memory.ts";
 
 const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;
 /** The tree of a query is up to a hundred times as large as its text, so longer ones are parsed one at a time. */
@@ -34,7 +36,7 @@ interface Shared {
   readonly memory: ResponseMemory;
 }
 
-/** Returns InfluxDB's `/query`, and the routes that refuse Flux and Prometheus. */
+/** Returns InfluxDB's `/query`, the route that refuses Flux, and Prometheus's remote read, which shares the names. */
 export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const shared = {
     host,
@@ -42,7 +44,7 @@ export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
     names: new NamesCache(host.clock),
     prepared: new PreparedQueries(),
     longQueries: new Exclusive(),
-    memory: new ResponseMemory(),
+    memory: messagePackMemory(),
   };
   const failure = (form: (text: string) => object) => (error: RingtideError, status: number) => {
     countFailure(host, error);
@@ -64,12 +66,7 @@ export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
       // Clients of version 2 show `message`, and those of version 1.8 show `error`.
       errorResponse: failure((message) => ({ code: "invalid", message, error: message })),
     },
-    ...["/api/v1/prom/write", "/api/v1/prom/read"].map((path) => ({
-      path,
-      methods: ["POST"] as const,
-      handle: () => Promise.reject(new RingtideError("UNSUPPORTED", NO_PROMETHEUS)),
-      errorResponse: failure((error) => ({ error })),
-    })),
+    ...remoteReadRoutes(shared),
   ];
 }
 

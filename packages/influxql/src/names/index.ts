@@ -1,4 +1,5 @@
 import { ByteCache, type Clock, Pacer, RingtideError } from "@ringtide/common";
+import type { Caller } from "@ringtide/session";
 import { DEVICE_TAG } from "@ringtide/sql";
 import type { MeasurementSource, Pattern } from "../ast.ts";
 import type { Context, Measurement, Names } from "../context.ts";
@@ -11,7 +12,9 @@ export function tagKeyOf(name: string): string {
   return name === "device" ? DEVICE_TAG : name;
 }
 
-interface NamesRequest extends Pick<Context, "database" | "policy" | "query"> {
+type NamesScope = Pick<Context, "database" | "policy" | "query">;
+
+interface NamesRequest extends NamesScope {
   readonly user: string;
   /** The number of changes to users, policies and types that this node knows. No answer is reused after a change. */
   readonly accessChanges: () => number;
@@ -51,6 +54,19 @@ export class NamesCache {
 
   namesFor(request: NamesRequest): Names {
     return new RequestNames(request, this.#clock, this.#kept);
+  }
+
+  /** Returns the names that a client may see. */
+  namesOf({ node, principal }: Caller, { database, policy, query }: NamesScope): Names {
+    const { metaState } = node.cluster;
+    return this.namesFor({
+      database,
+      policy,
+      query,
+      user: principal.name,
+      accessChanges: () => metaState.access.changes + metaState.policies.changes + metaState.widenings,
+      lastDeletionMs: metaState.deletions.list.at(-1)?.atMs,
+    });
   }
 }
 

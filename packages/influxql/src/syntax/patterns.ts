@@ -63,7 +63,7 @@ export function* patternOf(source: string, { offset, length }: Place): Parsing<P
  * Returns what the pattern of a condition stands for: a text matches if it equals one of the strings or matches one of
  * the patterns. Grafana writes the values of a variable as `/^(a|b|…)$/`, which is too long for one pattern in a fleet.
  */
-export function* alternativesOf(token: Token): Parsing<readonly (Pattern | Literal)[]> {
+export function* alternativesOf(token: Omit<Token, "kind">): Parsing<readonly (Pattern | Literal)[]> {
   const [, list] = token.text.length > SAFE_LENGTH ? (EXACT_LIST.exec(token.text) ?? []) : [];
   const words = list === undefined ? undefined : yield* wordsIn(list);
   const place = { offset: token.offset, length: token.length };

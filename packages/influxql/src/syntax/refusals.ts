@@ -5,8 +5,6 @@ import type { Place } from "@ringtide/sql";
 import { errorAt } from "./errors.ts";
 
 export const NO_FLUX = "Flux is not supported: use InfluxQL with /query, or SQL with POST /sql";
-export const NO_PROMETHEUS =
-  "the remote write and remote read protocols of Prometheus are not supported: use Telegraf to send line protocol to /write";
 
 const sql = (statement: string): string => `send ${statement} to POST /sql`;
 

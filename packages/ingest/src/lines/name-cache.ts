@@ -74,8 +74,8 @@ export class Name implements KnownPath {
       for (let i = 0; i < length; i++) if (input.getUint8(at + i) !== view.getUint8(offset + i)) return false;
       return true;
     }
-    // Doubles compare eight bytes at a time. The exceptions do not occur in a cached name: NaN is not valid UTF-8, and
-    // zero needs NUL bytes.
+    // Doubles compare eight bytes at a time. NaN is not valid UTF-8, and could only cause a miss. The two zeros need NUL
+    // bytes, which no cached name has.
     const last = length - 8;
     for (let i = 0; i < last; i += 8)
       if (input.getFloat64(at + i, true) !== view.getFloat64(offset + i, true)) return false;
@@ -131,8 +131,8 @@ export class NameCache {
     return name?.scope === scope ? name : undefined;
   }
 
-  /** `bytes` has the name and its delimiter. */
-  add(scope: Name["scope"], hash: number, bytes: Uint8Array, text: string): Name {
+  /** `bytes` has the name and its delimiter. If they are binary, they are not from a line, and have no line breaks. */
+  add(scope: Name["scope"], hash: number, bytes: Uint8Array, text: string, isBinary = false): Name {
     const name = new Name(scope, hash, text);
     const page = this.#pageFor(bytes.length);
     name.page = page;
@@ -143,7 +143,7 @@ export class NameCache {
       const byte = bytes[i] as number;
       bits |= byte;
       // A line break needs a scan, which counts it. For NUL, see `isAt`.
-      if (byte === LF || byte === 0) isComparable = false;
+      if ((byte === LF && !isBinary) || byte === 0) isComparable = false;
     }
     // A text takes one byte for each character if it is ASCII.
     this.count(page, NAME_BYTES + (bits > 0x7f ? 2 : 1) * text.length);
@@ -195,6 +195,11 @@ export class NameCache {
       name.shape = undefined;
     }
   }
+}
+
+/** Returns the one copy of a text that V8 uses for property names. Two such strings are compared by address. */
+export function internalized(text: string): string {
+  return Object.keys({ [text]: true })[0] as string;
 }
 
 /** Each port has its own host, but the ports of a node have the same configuration object. */

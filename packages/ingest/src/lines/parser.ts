@@ -5,7 +5,7 @@ import type { Reason, Refusal } from "../rows/device-values.ts";
 import { type FieldType, layoutFor, type ParsedRows } from "../rows/parsed-rows.ts";
 import * as syntax from "./bytes.ts";
 import type { ExportFile } from "./export-file.ts";
-import type { Name, NameCache, Shape } from "./name-cache.ts";
+import { internalized, type Name, type NameCache, type Shape } from "./name-cache.ts";
 import { deviceOf, malformed, measurementOf } from "./paths.ts";
 import { TimeReader, type TimeUnit } from "./times.ts";
 import { BAD, INCOMPLETE, TOO_LARGE, ValueReader } from "./values.ts";
@@ -395,11 +395,6 @@ const NO_FIELDS = malformed("missing fields: expected measurement,tag=value fiel
 const NO_FIELD = malformed("invalid field format: expected key=value after a comma");
 const UNFINISHED = malformed("unbalanced quotes, or a backslash at the end");
 const LINE_TOO_LONG: Reason = { code: "TABLET_TOO_LARGE", message: "the line is longer than 1 MiB" };
-
-/** Returns the one copy of a text that V8 uses for property names. Two such strings are compared by address. */
-function internalized(text: string): string {
-  return Object.keys({ [text]: true })[0] as string;
-}
 
 function hasCurrentTypes({ types: own }: Shape): boolean {
   for (let i = own.length - 1; i >= 0; i--) if (own[i] !== types[i]) return false;

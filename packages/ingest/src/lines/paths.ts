@@ -3,6 +3,13 @@ import { pathTooLong, type Reason } from "../rows/device-values.ts";
 
 /* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
 
+export interface Tag {
+  readonly name: string;
+  readonly value: string;
+  /** Its `tagNode`, if that is known already. */
+  readonly node?: string;
+}
+
 export function malformed(message: string): Reason {
   return { code: "REQUEST_INVALID", message };
 }
@@ -14,7 +21,7 @@ export function deviceOf(database: string, key: string): string | Reason {
   const pairs = key.split(hasEscapes ? /(?<!\\),/ : ",");
   const measurement = pairs.shift() as string;
   if (measurement === "") return malformed("missing measurement");
-  const tags: { readonly name: string; readonly value: string }[] = [];
+  const tags: Tag[] = [];
   for (const pair of pairs) {
     const equals = hasEscapes ? pair.search(/(?<!\\)=/) : pair.indexOf("=");
     if (pair === "" || equals === 0) return malformed("missing tag key");
@@ -24,11 +31,23 @@ export function deviceOf(database: string, key: string): string | Reason {
       return malformed("invalid tag format: write = in a tag value as \\=");
     tags.push({ name: unescapedTag(pair.slice(0, equals)), value: unescapedTag(value) });
   }
-  tags.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
-  if (tags.some(({ name }, i) => i > 0 && name === tags[i - 1]?.name)) return malformed("duplicate tags");
+  if (sortTags(tags) !== undefined) return malformed("duplicate tags");
   if (tags.some(({ name }) => name === "time")) return malformed('invalid tag key: a tag cannot be called "time"');
-  const nodes = [database, plainNode(hasEscapes ? measurement.replaceAll(/\\([, ])/g, "$1") : measurement)];
-  for (const { name, value } of tags) nodes.push(tagNode(name, value));
+  return taggedDevice(database, hasEscapes ? measurement.replaceAll(/\\([, ])/g, "$1") : measurement, tags);
+}
+
+/** Puts tags into the order that they have in a path. Returns one whose name is repeated, if there is any. */
+export function sortTags(tags: Tag[]): Tag | undefined {
+  // Most senders have sorted them.
+  if (tags.every(({ name }, i) => i === 0 || (tags[i - 1] as Tag).name < name)) return undefined;
+  tags.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+  return tags.find(({ name }, i) => i > 0 && name === tags[i - 1]?.name);
+}
+
+/** Returns the device for a measurement and its sorted tags. */
+export function taggedDevice(database: string, measurement: string, tags: readonly Tag[]): string | Reason {
+  const nodes = [database, plainNode(measurement)];
+  for (const { name, value, node } of tags) nodes.push(node ?? tagNode(name, value));
   // Unlike concatenation, `join` makes a flat string.
   const device = nodes.join(".");
   return device.length + 2 > MAX_PATH_LENGTH ? pathTooLong(device) : device;

@@ -27,9 +27,9 @@ export class BatchWriter {
   /**
    * Resolves when every value is committed, refused for good, or deferred. Rejects if some may be written later; the caller counts
    * that error, and may write the batch again. It can take as long as `write_operation_timeout_ms`, so see
-   * `SharedSessions.inTime`. Concurrent batches take effect in any order.
+   * `SharedSessions.inTime`. Concurrent batches take effect in any order. `database` is passed to the counters.
    */
-  async write(caller: Caller, batch: ParsedRows): Promise<BatchOutcome> {
+  async write(caller: Caller, batch: ParsedRows, database?: string): Promise<BatchOutcome> {
     const host = this.#host;
     const { shared } = caller.node.sessions;
     const sinceMs = host.calls.nowMs;
@@ -41,7 +41,7 @@ export class BatchWriter {
       ).run();
       const { rows, points, refusals, expired } = outcome;
       if (rows > 0) host.calls.inserted(sinceMs, rows);
-      host.protocols.written(this.#protocol, points);
+      host.protocols.written(this.#protocol, points, database);
       const refused = new EventCounts<ErrorCode>();
       for (const { code, message, origin, points = 1 } of refusals)
         refused.add(code, points, message, batch.messages?.topicOf(origin));

@@ -10,9 +10,12 @@ import {
 import type { ProtocolEvents, ProtocolStatus, RejectedUnit, TopicEvents } from "@ringtide/proto";
 import type { Adjustment, Protocol, ProtocolCounts, ShedReason, TopicCount, WriteProtocol } from "@ringtide/session";
 
-const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt"];
+const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt", "prometheus"];
 const MAX_EXAMPLE_LENGTH = 300;
 const MAX_TOPICS = 20;
+const MAX_DATABASES = 20;
+/** A database is listed for this long after a write. */
+const DATABASE_MS = 5 * 60_000;
 /** Matches the text that precedes a password in a statement, a field, a JSON object, a URL or a header. */
 const BEFORE_PASSWORD =
   /\b(?:create|alter)\s+user\s+\S+\s+(?:set\s+password\s+)?|(?:password|passwd|pwd|secret|token)\\?["']?\s*[=:]\s*|\bpassword\s+(?=\\?["'])|[?&]p=|\bauthorization:\s*/i;
@@ -41,6 +44,8 @@ interface Events {
 interface Tally {
   points: number;
   lastWriteMs: number | undefined;
+  /** The time of the last write to each database. The most recent comes last. */
+  readonly databases: Map<string, number>;
   readonly refused: Map<ErrorCode, Events>;
   readonly adjusted: Map<Adjustment, Events>;
 }
@@ -60,7 +65,7 @@ export class ProtocolCounters implements ProtocolCounts {
     this.#clock = clock;
     this.#written = metrics.counter({
       name: "ringtide_protocol_written_points_total",
-      help: "Points written through /sql (sql), IoTDB's REST API (rest), line protocol over HTTP (line) and MQTT (mqtt)",
+      help: "Points written through /sql (sql), IoTDB's REST API (rest), line protocol over HTTP (line), MQTT (mqtt) and remote write (prometheus)",
       labels: ["protocol"],
     });
     this.#refused = metrics.counter({
@@ -87,10 +92,15 @@ export class ProtocolCounters implements ProtocolCounts {
     }
   }
 
-  written(protocol: Protocol, points: number): void {
+  written(protocol: Protocol, points: number, database?: string): void {
     if (points === 0) return;
     this.#addWritten(protocol, points);
     this.#written.add(points, { protocol });
+    if (database === undefined) return;
+    const { databases } = this.#tallyOf(protocol);
+    databases.delete(database);
+    databases.set(database, this.#clock.monotonicMs());
+    for (const oldest of databases.keys()) if (databases.size > MAX_DATABASES) databases.delete(oldest);
   }
 
   refused(
@@ -156,10 +166,13 @@ export class ProtocolCounters implements ProtocolCounts {
         agoMs: Math.round(nowMs - lastMs),
         ...(topics.size > 0 && { topics: topicsOf(topics, nowMs) }),
       }));
-    return Array.from(this.#tallies, ([protocol, { points, lastWriteMs, refused, adjusted }]) => ({
+    return Array.from(this.#tallies, ([protocol, { points, lastWriteMs, databases, refused, adjusted }]) => ({
       protocol,
       points,
       ...(lastWriteMs !== undefined && { writtenAgoMs: Math.round(nowMs - lastWriteMs) }),
+      ...(databases.size > 0 && {
+        databases: Array.from(databases).flatMap(([path, lastMs]) => (nowMs - lastMs < DATABASE_MS ? path : [])),
+      }),
       refused: listOf(refused),
       adjusted: listOf(adjusted),
     }));
@@ -186,7 +199,7 @@ export class ProtocolCounters implements ProtocolCounts {
   #tallyOf(protocol: Protocol | ClientPort): Tally {
     let tally = this.#tallies.get(protocol);
     if (tally === undefined) {
-      tally = { points: 0, lastWriteMs: undefined, refused: new Map(), adjusted: new Map() };
+      tally = { points: 0, lastWriteMs: undefined, databases: new Map(), refused: new Map(), adjusted: new Map() };
       this.#tallies.set(protocol, tally);
     }
     return tally;

@@ -53,6 +53,8 @@ export interface ClusterFacts extends PlannedCluster {
   /** The change feeds of exports. They are not included in `copies`. */
   readonly exportFeeds: readonly ChangeFeed[];
   readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
+  /** Whether the database of a path has EXPIRE_SERIES. Undefined if the path is in no database. */
+  readonly expiresSeries?: (path: string) => boolean | undefined;
   readonly nowMs: number;
   readonly precision: Precision;
 }
@@ -125,6 +127,8 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     pausedArchives: exports.deleted.filter(({ isPaused }) => isPaused),
     exportFeeds: feeds.filter(({ settings }) => settings.kind === "table"),
     ttls,
+    expiresSeries: (path) =>
+      cluster.metaState.storageGroupOf(path) === undefined ? undefined : cluster.metaState.expiresSeries(path),
     nowMs: cluster.time.nowMs,
     sources: Array.from(sources.values()),
     precision: cluster.record.precision,

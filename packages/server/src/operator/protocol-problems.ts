@@ -1,4 +1,4 @@
-import { durationText, ENDPOINTS, type ErrorCode } from "@ringtide/common";
+import { durationText, ENDPOINTS, type ErrorCode, ttlsFor } from "@ringtide/common";
 import type { AdvisedEvents, Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -10,7 +10,7 @@ const RECENT_MS = 5 * 60_000;
 const OVERLOADED_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** Nobody reads the errors that these senders get, and they drop what is rejected. */
-const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mqtt: "MQTT" };
+const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mqtt: "MQTT", prometheus: "Prometheus" };
 /** The errors with which inserts lose data. The counters of the IoTDB port also include failed queries. */
 const INSERT_ERRORS: ReadonlySet<string> = new Set<ErrorCode>([
   "TYPE_MISMATCH",
@@ -36,12 +36,28 @@ export function protocolRemarks(evidence: Evidence): readonly Remark[] {
   return [
     ...rejectedWrites(evidence, true).map(({ text, advice }) => ({ remark: "sender-refused", text, advice })),
     ...rejectedIotdbCalls(evidence),
+    ...growingDatabases(evidence),
     ...overloadedNodes(evidence, OVERLOADED_MS, DAY_MS).map(({ text, advice }) => ({
       remark: "was-overloaded",
       text,
       advice,
     })),
   ];
+}
+
+/** Prometheus's series end with their pods and containers. A node keeps them in memory until they expire. */
+function growingDatabases({ statuses, ttls, expiresSeries }: Evidence): readonly Remark[] {
+  const counts = Array.from(statuses.values()).flatMap((status) => status?.protocols ?? []);
+  return Array.from(new Set(counts.flatMap(({ databases = [] }) => databases))).flatMap((path) => {
+    const hasTtl = ttlsFor(ttls, path).length > 0;
+    const expires = expiresSeries?.(path);
+    if (expires === undefined || (expires && hasTtl)) return [];
+    return {
+      remark: "series-never-expire",
+      text: `${path} receives remote writes and has no ${hasTtl ? "EXPIRE_SERIES" : "TTL"}, so series that have ended stay in memory`,
+      advice: `run ALTER DATABASE ${path} WITH ${hasTtl ? "" : "TTL=90d, "}EXPIRE_SERIES=true${hasTtl ? "" : ", with the time for which you need the samples"}`,
+    };
+  });
 }
 
 /** Telegraf's `iotdb` output drops rejected values without a message. Queries cause these errors too, so this is only a note. */

@@ -105,6 +105,9 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
     timeIn1970:
       "Set the parameter precision in the sender's URL to the unit of its timestamps. Without it, they are read as nanoseconds. Then send the data again, and delete the points in 1970.",
     fieldRenamed: "A field cannot be called time, so it got another name. It does not set the timestamp of its line.",
+    metadataSkipped: "The types and help texts of metrics are not stored. No action is needed.",
+    exemplarSkipped: "Exemplars are not stored. Remove send_exemplars from Prometheus's remote_write.",
+    histogramSkipped: "Native histograms are not stored. Make Prometheus scrape classic histograms too.",
     retainedSkipped:
       "A bridge sends all retained messages again when it connects. Those without a timestamp are old values, and are not stored. No action is needed.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",

@@ -182,6 +182,27 @@ function lines(operationId: string, version: number, database: string, precision
   };
 }
 
+function prometheus(operationId: string, kind: "write" | "read"): Part {
+  const parameters = [
+    { name: "db", in: "query", description: "The database below root. Default: prometheus.", schema: TEXT },
+    { name: "rp", in: "query", description: "The retention policy. Default: that of the database.", schema: TEXT },
+  ];
+  const message = (description: string): Part => ({ description, content: { "application/x-protobuf": {} } });
+  const success =
+    kind === "write"
+      ? { 204: { description: "All samples are committed." } }
+      : { 200: message("A ReadResponse with samples, compressed with Snappy.") };
+  return {
+    post: {
+      operationId,
+      summary: `Prometheus's remote ${kind}.`,
+      parameters,
+      requestBody: message("A request of version 1.0, compressed with Snappy."),
+      responses: { ...success, default: text("An error, on one line. After 503, send the body again.") },
+    },
+  };
+}
+
 const INFLUXQL_PARAMETERS: Readonly<Record<string, readonly [description: string, schema: Part]>> = {
   q: ["The statements, separated by semicolons.", TEXT],
   db: ["The database of statements that name none.", TEXT],
@@ -249,6 +270,10 @@ export const OPENAPI = {
     "/write": lines("writeV1", 1, "db", ["n", "u", "ms", "s", "m", "h"]),
     "/api/v2/write": lines("writeV2", 2, "bucket", ["ns", "us", "ms", "s"]),
     "/api/v3/write_lp": lines("writeV3", 3, "db", ["auto", "nanosecond", "microsecond", "millisecond", "second"]),
+    "/api/v1/write": prometheus("remoteWrite", "write"),
+    "/api/v1/read": prometheus("remoteRead", "read"),
+    "/api/v1/prom/write": prometheus("remoteWriteAsInfluxDb", "write"),
+    "/api/v1/prom/read": prometheus("remoteReadAsInfluxDb", "read"),
     "/health": probe("health", "Tells whether the process responds.", [WRITES]),
     "/ready": probe("ready", "Tells whether the node serves clients.", [WRITES]),
     "/safe-to-stop": probe("safeToStop", "Tells whether the node can be stopped safely."),

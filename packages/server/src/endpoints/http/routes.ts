@@ -1,6 +1,6 @@
 import { checksWrites, INFLUX_HEADERS, type PublicRoute, type Route, textResponse } from "@ringtide/http";
 import { influxqlRoutes, withWriteErrorFormats } from "@ringtide/influxql";
-import { influxProbes, lineRoutes } from "@ringtide/ingest";
+import { influxProbes, lineRoutes, remoteWriteRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, EndpointHost } from "@ringtide/session";
 import { originOf } from "../../client-origin.ts";
@@ -17,6 +17,7 @@ function dataRoutes(host: EndpointHost): Routes {
     ...sqlRoutes(host),
     ...restRoutes(host),
     ...lineRoutes(host).map(withWriteErrorFormats),
+    ...remoteWriteRoutes(host),
     ...influxqlRoutes(host),
   ];
 }
