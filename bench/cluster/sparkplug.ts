@@ -98,12 +98,6 @@ async function compare(cluster: WatchedCluster, fleet: Fleet): Promise<void> {
     }
   if (flags.profile !== undefined)
     await cluster.profile(flags.profile, fleet.name, () => cpuMsOf(2 * cpuMs, () => readings.next("Sparkplug")));
-  mqtt.close();
-  mqtt = await Publisher.connect(portOf(cluster, "mqtt"));
-  const reconnectMs = await cpuMsOf(0, () => readings.next("Sparkplug"));
-  mqtt.close();
-  const found = await countPointsIn(cluster, "mqtt");
-  if (found !== readings.points) throw new Error(`${readings.points} points were sent, but ${found} are stored`);
   const ratios = nsPerPoint.Sparkplug.map((ns, turn) => ns / (nsPerPoint.JSON[turn] as number));
   console.log(
     `\n${fleet.name}: ${fleet.edgeNodes} edge nodes with ${fleet.devices} devices of ${METRICS.length} metrics`,
@@ -114,8 +108,14 @@ async function compare(cluster: WatchedCluster, fleet: Fleet): Promise<void> {
     ["ratio in each turn", ratios.map((ratio) => short(ratio)).join(" ")],
     ["all births, CPU ms", short(birthMs)],
     [`the first ${MESSAGES_PER_CALL} messages of JSON, CPU ms`, short(firstJsonMs)],
-    [`${MESSAGES_PER_CALL} messages after a reconnect, CPU ms`, short(reconnectMs)],
   ]);
+  mqtt.close();
+  mqtt = await Publisher.connect(portOf(cluster, "mqtt"));
+  const reconnectMs = await cpuMsOf(0, () => readings.next("Sparkplug"));
+  mqtt.close();
+  console.log(`${MESSAGES_PER_CALL} messages after a reconnect, which reads the births: ${short(reconnectMs)} CPU ms`);
+  const found = await countPointsIn(cluster, "mqtt");
+  if (found !== readings.points) throw new Error(`${readings.points} points were sent, but ${found} are stored`);
 }
 
 printHeader();

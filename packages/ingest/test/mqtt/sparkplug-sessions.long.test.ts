@@ -220,7 +220,7 @@ it("aliases outlast a TTL, and an edited record is reported", async () => {
   await edge.moveToNewNode();
   await edge.send("NDATA", first(1));
   expect((await single.values(edge.path))["a"]).toEqual([1]);
-  await single.sql(`ALTER TIMESERIES root.mqtt."spBv1.0".Plant.old.NBIRTH SET json='[]'`);
+  await single.sql(`ALTER TIMESERIES root.mqtt.sparkplug_births.Plant.old.NBIRTH SET json='[]'`);
   await edge.moveToNewNode();
   await edge.send("NDATA", first(2));
   expect(Object.fromEntries(single.counts)).toMatchObject({ PROPERTY_INVALID: 1, aliasUnknown: 1 });

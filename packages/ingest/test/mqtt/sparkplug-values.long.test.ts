@@ -54,6 +54,15 @@ it("stores each type from a birth, and from data that has only an alias", async 
   expect(plant.said()).toEqual({});
 });
 
+it.each([1, 32, 40])("stores the last value of a metric that a row of %i repeats", async (length) => {
+  const edge = await newEdge(`row${length}`);
+  const row = (double: number) => Array.from({ length }, (_, i) => ({ name: `m${i}`, double }));
+  expect(await edge.send("NBIRTH", [...row(1), ...row(2).toReversed()])).toBeUndefined();
+  const expected = Object.fromEntries(row(2).map(({ name }) => [name, [2]]));
+  expect(await plant.node.values(edge.path)).toEqual({ ...expected, _available: [true] });
+  expect(plant.said()).toEqual({ valueOverwritten: length });
+});
+
 it("a Float becomes a decimal of the fewest digits that is the same float", () => {
   const random = new SeededRandom(SEED);
   for (const float of new Float32Array(random.bytes(40_000).slice().buffer).filter(Number.isFinite)) {
@@ -176,6 +185,7 @@ it.each<readonly [string, Uint8Array | readonly number[], string]>([
   ["an endless integer", [8, ...Array(20).fill(0xff)], "over ten bytes"],
   ["other Protocol Buffers", [0x78, 1], "has no metrics"],
   ["500,000 empty metrics", Buffer.alloc(1_000_000, Buffer.from([0x12, 0])), "over 250000 metrics"],
+  ["nameless metrics", Buffer.alloc(1000, Buffer.from([0x12, 0])), "neither a name nor an alias"],
   ["groups within groups", Buffer.alloc(1_000_000, 0x33), "is not Sparkplug B"],
   ["a payload of 2 MiB", Buffer.alloc(2 ** 21, 1), "the limit is 1.0 MiB"],
   ["deep templates", withMetrics(nestedTemplates(10)), "nested over 8 levels"],

@@ -43,13 +43,13 @@ interface SentPayload {
 type Bytes = readonly number[];
 
 export function sparkplugPayload({ timestamp, seq, uuid, metrics }: SentPayload): Uint8Array {
-  const list = metrics.flatMap((metric) => nested(2, metricBytes(metric)));
-  return new Uint8Array([integer(1, timestamp), list, integer(3, seq), text(4, uuid)].flat());
+  const list = joined(...metrics.map((metric) => nested(2, metricBytes(metric))));
+  return new Uint8Array(joined(integer(1, timestamp), list, integer(3, seq), text(4, uuid)));
 }
 
 function metricBytes(metric: SentMetric): Bytes {
   const { properties, dataSet, template } = metric;
-  return [
+  return joined(
     text(1, metric.name),
     integer(2, metric.alias),
     integer(3, metric.timestamp),
@@ -62,7 +62,7 @@ function metricBytes(metric: SentMetric): Bytes {
     nested(16, metric.bytes),
     nested(17, dataSet && dataSetBytes(dataSet)),
     nested(18, template && templateBytes(template)),
-  ].flat();
+  );
 }
 
 function propertyBytes(properties: NonNullable<SentMetric["properties"]>): Bytes {
@@ -76,24 +76,31 @@ function dataSetBytes({ types, rows }: NonNullable<SentMetric["dataSet"]>): Byte
 }
 
 function templateBytes({ metrics, parameters = [], isDefinition = false }: NonNullable<SentMetric["template"]>): Bytes {
-  return [
+  return joined(
     metrics.flatMap((metric) => nested(2, metricBytes(metric))),
     parameters.flatMap((one) => nested(3, [text(1, one.name), typeField(2, one.type), valueBytes(3, one)].flat())),
     integer(5, isDefinition),
-  ].flat();
+  );
 }
 
 /** The fields of a value have the same order in all messages. */
 function valueBytes(first: number, value: SentValue): Bytes {
   const { float, double } = value;
-  return [
+  return joined(
     integer(first, value.int),
     integer(first + 1, value.long),
     float === undefined ? [] : [...varint(8 * (first + 2) + 5), ...new Uint8Array(Float32Array.of(float).buffer)],
     double === undefined ? [] : [...varint(8 * (first + 3) + 1), ...new Uint8Array(Float64Array.of(double).buffer)],
     integer(first + 4, value.boolean),
     text(first + 5, value.text),
-  ].flat();
+  );
+}
+
+/** This is many times faster than `flat`, which matters to benchmarks. */
+function joined(...parts: readonly Bytes[]): Bytes {
+  const bytes: number[] = [];
+  for (const part of parts) for (const byte of part) bytes.push(byte);
+  return bytes;
 }
 
 function typeField(field: number, type: string | undefined): Bytes {
@@ -101,7 +108,7 @@ function typeField(field: number, type: string | undefined): Bytes {
 }
 
 function integer(field: number, value: number | bigint | boolean | undefined): Bytes {
-  return value === undefined ? [] : [...varint(8 * field), ...varint(value)];
+  return value === undefined ? [] : joined(varint(8 * field), varint(value));
 }
 
 function text(field: number, value: string | undefined): Bytes {
@@ -109,7 +116,7 @@ function text(field: number, value: string | undefined): Bytes {
 }
 
 function nested(field: number, bytes: Bytes | undefined): Bytes {
-  return bytes === undefined ? [] : [...varint(8 * field + 2), ...varint(bytes.length), ...bytes];
+  return bytes === undefined ? [] : joined(varint(8 * field + 2), varint(bytes.length), bytes);
 }
 
 /** A negative number takes ten bytes. */

@@ -14,6 +14,7 @@ const PROTOCOL_METRICS: ReadonlySet<string> = new Set(["bdSeq", "Node Control/Re
 /** An alias takes a byte or two, and stands for a whole path. */
 const MAX_PATH_BYTES = 16 * 1024 * 1024;
 const MAX_REFUSALS = 100;
+const SHORT_ROW = 32;
 
 /** The unit that a series gets once it exists. */
 export interface Unit {
@@ -38,7 +39,10 @@ export class MetricRows {
   unknown = 0;
   firstUnknown = "";
   readonly #parts: MetricRowsParts;
-  #row = new Map<string, Scalar>();
+  #names: string[] = [];
+  #values: Scalar[] = [];
+  /** The names of a row that is too long to search. */
+  #nameSet: Set<string> | undefined;
   #timestamp: Uint64 | null = null;
   #elements = 0;
   #pathBytes = 0;
@@ -63,7 +67,9 @@ export class MetricRows {
       else if (alias !== null && doubt === undefined) definition = definitions?.withAlias(alias);
       name ??= definition?.[0];
       if (name === undefined) {
-        this.#noteUnknown(alias === null ? "a metric without a name or alias" : `the alias ${alias}`);
+        if (alias === null)
+          this.#refuse("REQUEST_INVALID", "a metric has neither a name nor an alias: correct the sender");
+        else this.#noteUnknown(`the alias ${alias}`);
         continue;
       }
       this.#countPath(name);
@@ -167,16 +173,21 @@ export class MetricRows {
   }
 
   #add(name: string, value: Scalar): void {
-    if (this.#row.has(name)) this.#endRow();
-    this.#row.set(name, value);
+    if (this.#names.length === SHORT_ROW) this.#nameSet = new Set(this.#names);
+    if (this.#nameSet?.has(name) ?? this.#names.includes(name)) this.#endRow();
+    this.#nameSet?.add(name);
+    this.#names.push(name);
+    this.#values.push(value);
   }
 
   #endRow(): void {
-    if (this.#row.size === 0) return;
+    if (this.#names.length === 0) return;
     const { reading, source, layouts, timeOf } = this.#parts;
-    const names = Array.from(this.#row.keys());
-    const values = Array.from(this.#row.values());
-    this.#row = new Map();
+    const names = this.#names;
+    const values = this.#values;
+    this.#names = [];
+    this.#values = [];
+    this.#nameSet = undefined;
     const time = timeOf(this.#timestamp);
     if (time !== undefined) reading.into.addRow(source.path, layouts.of(names, values), values, time, values);
   }

@@ -2,7 +2,8 @@
 import { plainNode, tagNode } from "@ringtide/common";
 import { DATABASE } from "../message.ts";
 
-const NAMESPACE = "spBv1.0";
+/** Its name keeps users from searching there for values. */
+const RECORDS = `${DATABASE}.sparkplug_births`;
 const TOPIC = /^spBv1\.0\/([^/]+)\/([ND])(BIRTH|DATA|DEATH|CMD)\/([^/]+)(?:\/([^/]+))?$/;
 
 /** Longer topics are read like any other, so that no id makes the paths of records too long. */
@@ -28,7 +29,7 @@ export function sparkplugTopicOf(topic: string): SparkplugTopic | undefined {
   return {
     kind: kind as SparkplugTopic["kind"],
     edgePath: [DATABASE, plainNode(group), tagNode("edge_node", edgeNode)].join("."),
-    recordPath: [DATABASE, ...[NAMESPACE, group, edgeNode].map(plainNode)].join("."),
+    recordPath: [RECORDS, plainNode(group), plainNode(edgeNode)].join("."),
     deviceId,
   };
 }

@@ -31,7 +31,7 @@ const CONCURRENT_CHANGES = 256;
 const CHANGE_BYTES = 4096;
 
 /** The messages of one queue, and how to write their rows. */
-export interface SparkplugWrite {
+interface SparkplugWrite {
   readonly caller: Caller;
   /** Messages are removed once they are written. */
   readonly messages: SparkplugMessage[];
