@@ -258,3 +258,9 @@ it("shows a name as it is read, if the file does not prove its encoding", async 
   const { said } = await fileOf(Buffer.from(`Time,Zähler\n${T0},1\n`, "latin1")).import();
   expect(said).toContain("read as windows-1252, which gives 'Zähler'");
 });
+
+it("reads the signs that only windows-1252 has", async () => {
+  const file = fileOf(Buffer.from(`Time,\x83 (Hz),Price (\x80)\n${T0},50,2\n`, "latin1"));
+  const { said } = await file.import();
+  expect(await file.points(), said).toEqual({ '"ƒ (Hz)"': [`${T0}=50`], '"Price (€)"': [`${T0}=2`] });
+});

@@ -4,8 +4,8 @@ import { decoderFor } from "@ringtide/common";
 
 /** What spreadsheets and data loggers write on Western Windows. Any bytes are valid in it. */
 const FALLBACK = "windows-1252";
-/** Control characters, and the florin sign, which is how the first byte of a Japanese letter reads. */
-const NOT_WESTERN = /[\x80-\x9fƒ]/;
+/** Control characters, and consecutive Japanese letters, whose first bytes read as the florin sign. */
+const NOT_WESTERN = /[\x80-\x9f]|ƒ.ƒ/;
 const NON_ASCII = /[^\0-\x7f]+/g;
 const WORD_WITH_NON_ASCII = /\w{0,20}[^\0-\x7f][^\s,;|"]{0,20}/;
 
@@ -59,12 +59,13 @@ async function asWestern(texts: AsyncIterable<string>): Promise<FileEncoding | u
   let example: string | undefined;
   let alone = 0;
   let inRuns = 0;
-  for await (const text of texts)
+  for await (const text of texts) {
+    if (NOT_WESTERN.test(text)) return undefined;
     for (const [run] of text.matchAll(NON_ASCII)) {
-      if (NOT_WESTERN.test(run)) return undefined;
       example ??= WORD_WITH_NON_ASCII.exec(text)?.[0];
       if (run.length === 1) alone++;
       else inRuns += run.length;
     }
+  }
   return 2 * alone >= inRuns ? { encoding: FALLBACK, example } : undefined;
 }
