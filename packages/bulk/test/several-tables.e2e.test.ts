@@ -118,6 +118,12 @@ describe.each<[string, (tables: Tables) => Promise<Packed>]>([
     expect(await valuesOf(packed)).toEqual({ v: "1 3 4", "a.v": "1 2", "b.v": "3 4" });
   });
 
+  it("the table with the higher number is the later one", async () => {
+    const packed = await pack({ part9: table(0, [1, 2]), part10: table(1, [3, 4]) });
+    await packed.import("--overwrite");
+    expect(await valuesOf(packed)).toEqual({ v: "1 3 4" });
+  });
+
   it("--devices shared counts the points that loggers would lose", async () => {
     const packed = await pack({ a: table(0, [1, 2]), b: table(0, [3, 2]), c: table(0, [4, 5]) });
     expect((await packed.import("--devices shared")).said).toContain("replace 3 points of each other");
@@ -147,6 +153,17 @@ it.each([
   expect([end, await valuesOf(packed)], said).toEqual(["whole", { "hall.v": "1 2", "roof.v": "3 4", "yard.v": "5 6" }]);
   expect(said).toContain(`hall.xlsx/Feb into ${packed.file.device}.hall`);
   expect(said).toContain("hall.xlsx/Cover: skipped, because it has no times");
+});
+
+it("a directory of CSV files may have other files, and the import names them", async () => {
+  const notes = await workbookOf({ Notes: "Sensor,Room\nT1,hall" });
+  const others = { "old.xls": "x", "a.csv.failed.csv": "x", "b.csv.progress": "x" };
+  const packed = directoryOf({ "a.csv": table(0, [1]), "notes.xlsx": notes, ...others });
+  const { end, said } = await packed.import();
+  expect([end, await valuesOf(packed)], said).toEqual(["whole", { v: "1" }]);
+  expect(said).toContain("notes.xlsx: skipped, because it has no times");
+  expect(said).toContain("and not 'old.xls'\n");
+  expect((await fileOf(notes).import()).end).toBe("CSV_UNREADABLE");
 });
 
 it("CSV files with different columns share the device, and sheets with the same times do not", async () => {
@@ -184,4 +201,8 @@ it("different file names give different default devices", () => {
   const long = "a".repeat(60);
   const names = ["temp.hall", "temp.roof", "temp_hall", "temp hall", "temp-hall", `${long}1`, `${long}2`, "(1)", "(2)"];
   expect(new Set(names.map((name) => deviceForFile("root.a", `${name}.csv`))).size).toBe(names.length);
+});
+
+it("a file keeps its default device in another format", () => {
+  expect(["a.csv", "a.xlsx", "a.ZIP"].map((name) => deviceForFile("root.a", name))).toEqual(Array(3).fill("root.a.a"));
 });

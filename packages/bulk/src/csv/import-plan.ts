@@ -3,7 +3,7 @@ import { checkOverwrites } from "./checks/overwrites.ts";
 import { SharedPoints } from "./checks/shared-points.ts";
 import { deviceNames } from "./devices/assignment.ts";
 import { deviceFor } from "./devices/names.ts";
-import type { Table } from "./files/table.ts";
+import { isCsvFile, type Table } from "./files/table.ts";
 import { START } from "./ingest/resume-position.ts";
 import { REDO } from "./plan.ts";
 import { PlanMemory, PlannedTable, type PlanningParts, prepareTable } from "./planned-table.ts";
@@ -24,7 +24,9 @@ export async function planImport(found: readonly Table[], given: PlanningParts):
   const parts = { ...given, say };
   const planner = new Planner(parts);
   let tables: PlannedTable[] = [];
-  for (const own of Map.groupBy(found, ({ file }) => file).values()) tables.push(...(await planner.planFile(own)));
+  const hasCsvFiles = found.some(isCsvFile);
+  for (const own of Map.groupBy(found, ({ file }) => file).values())
+    tables.push(...(await planner.planFile(own, hasCsvFiles && !own.some(isCsvFile))));
   let shared = new SharedPoints(tables);
   const movable = tables.filter(({ isMovable }) => isMovable);
   const names = await deviceNames(movable, shared, parts.options);
@@ -52,9 +54,9 @@ class Planner {
 
   /**
    * Skips the unreadable tables of a workbook or an archive. An ambiguous one stops the whole file, because the devices
-   * of the others depend on it.
+   * of the others depend on it. A file without times fails unless it `isOptional`, as a workbook beside CSV files is.
    */
-  async planFile(tables: readonly Table[]): Promise<readonly PlannedTable[]> {
+  async planFile(tables: readonly Table[], isOptional: boolean): Promise<readonly PlannedTable[]> {
     const { say, onFailure } = this.#parts;
     const planned: PlannedTable[] = [];
     const skipped: (readonly [Table, RingtideError])[] = [];
@@ -70,8 +72,8 @@ class Planner {
         return [];
       }
     const hasData = ([, { details }]: (typeof skipped)[number]): boolean => details["hasNoTimes"] !== true;
-    const [, failure] = (planned.length === 0 ? (skipped.find(hasData) ?? skipped[0]) : undefined) ?? [];
-    if (failure !== undefined) {
+    const [, failure] = skipped.find(hasData) ?? (isOptional ? undefined : skipped[0]) ?? [];
+    if (planned.length === 0 && failure !== undefined) {
       onFailure(failure);
       return [];
     }

@@ -12,7 +12,7 @@ import { type Table, type TableParts, withTables } from "./files/table.ts";
 import { planImport } from "./import-plan.ts";
 import { importTable, type Preview, previewTables } from "./import-table.ts";
 import { REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
-import { type Place, type Resumption, resumeImport, storedText } from "./ingest/resume-position.ts";
+import { type Place, PROGRESS_SUFFIX, type Resumption, resumeImport, storedText } from "./ingest/resume-position.ts";
 import type { ReadOptions } from "./options.ts";
 import type { PlannedTable, PlanningParts } from "./planned-table.ts";
 
@@ -145,7 +145,7 @@ async function openFiles(table: Table, stems: Set<string>, parts: ImportParts): 
   while (stems.has(stem)) stem += "_";
   stems.add(stem);
   const rejectsPath = `${stem}${REJECTS_SUFFIX}`;
-  const resuming = { disk: createDisk(), path: `${stem}.progress`, session, say: progress.say };
+  const resuming = { disk: createDisk(), path: `${stem}${PROGRESS_SUFFIX}`, session, say: progress.say };
   return { ...(await resumeImport(resuming, { path: table.file, signal }, options, rejectsPath)), rejectsPath };
 }
 

@@ -1,6 +1,7 @@
 import { overlapOf } from "../checks/extents.ts";
 import { meetingOf } from "../checks/footprint.ts";
 import { lengthOf, type SharedPoints } from "../checks/shared-points.ts";
+import { isCsvFile } from "../files/table.ts";
 import type { ReadOptions } from "../options.ts";
 import type { PlannedTable } from "../planned-table.ts";
 import { namesOf, shortenings } from "./names.ts";
@@ -24,7 +25,7 @@ export async function deviceNames(
   const names = namesOf(tables.map(({ table }) => table));
   if (devices === "separate") return names;
   // Scripts rely on CSV files with different columns going to the one device of --into.
-  const areFiles = tables.every(({ table }) => (table.entry ?? table.sheet) === undefined);
+  const areFiles = tables.every(({ table }) => isCsvFile(table));
   if (await mayShare(tables, shared, areFiles ? ["continuing", "parallel"] : ["continuing"])) return undefined;
   for (const short of shortenings(names)) {
     let fits = true;

@@ -11,7 +11,10 @@ const MONTHS =
   "jan(?:uary?)?|feb(?:ruary?)?|m[aä]r(?:ch|z)?|apr(?:il)?|ma[yi]|jun[ei]?|jul[yi]?|aug(?:ust)?|sep(?:t|tember)?|o[ck]t(?:ober)?|nov(?:ember)?|de[cz](?:ember)?";
 const PERIOD = new RegExp(String.raw`\d|(?<!\p{L})(?:${MONTHS})(?!\p{L})`, "iu");
 
-/** Returns the device below `parent` for the name of a file. */
+/**
+ * Returns the device below `parent` for the name of a file. `a.csv` and `a.xlsx` are taken for one source, like two
+ * files named `a.csv`: if they disagree, the second import stops.
+ */
 export function deviceForFile(parent: string, name: string): string {
   return deviceFor(parent, name.replace(EXTENSION, ""));
 }

@@ -6,6 +6,7 @@ import { retrySync } from "@ringtide/common/node";
 import { type Entry, fromFdPromise, getFileNameLowLevel, type ZipFile } from "yauzl";
 import { shown } from "../options.ts";
 import { unreadable } from "../parsing/text-file.ts";
+import { inNaturalOrder } from "./directory.ts";
 import type { Unpacking } from "./unpacked-file.ts";
 
 const MAX_ENTRIES = 10_000;
@@ -73,7 +74,7 @@ export class Archive {
 
   /** The names of the entries that may be tables, in order. */
   get tables(): readonly string[] {
-    const names = this.#files.map(({ name }) => name).sort();
+    const names = this.#files.map(({ name }) => name).sort(inNaturalOrder);
     return names.length === 1 ? names : names.filter((name) => TABLE_NAME.test(name));
   }
 

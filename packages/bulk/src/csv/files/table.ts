@@ -7,6 +7,7 @@ import { REJECTS_SUFFIX } from "../ingest/rejected-rows.ts";
 import { type ReadOptions, shown } from "../options.ts";
 import { firstBytesOf, type TextFile, textOf, unreadable } from "../parsing/text-file.ts";
 import type { Archive } from "./archive.ts";
+import { unreadFilesText } from "./directory.ts";
 import { maxUnpackedBytes, tooLarge, type Unpacking, writeUnpacked } from "./unpacked-file.ts";
 
 /* Turns the user's files into texts that can be read several times: a workbook or an archive is unpacked once. */
@@ -28,6 +29,10 @@ export interface Table {
   readonly sizeBytes: number;
   /** The user's options, plus the dialect of a converted sheet. */
   readonly options: ReadOptions;
+}
+
+export function isCsvFile({ entry, sheet }: Table): boolean {
+  return (entry ?? sheet) === undefined;
 }
 
 export interface InputFile {
@@ -162,10 +167,7 @@ class Unpacker {
     const { options, signal, onChoices } = this.#parts;
     onChoices?.("entry", archive.tables);
     const hasSeveral = options.entry === undefined && archive.tables.length > 1;
-    if (hasSeveral && archive.others.length > 0)
-      this.#unpacking(packed.path).say(
-        `only CSV files and workbooks are read, and not ${listed(archive.others.map(shown), MAX_NAMED)}`,
-      );
+    if (hasSeveral && archive.others.length > 0) this.#unpacking(packed.path).say(unreadFilesText(archive.others));
     const tables: Table[] = [];
     for (const name of hasSeveral ? archive.tables : [options.entry]) {
       const entry = archive.choose(name);

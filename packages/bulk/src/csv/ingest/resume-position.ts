@@ -5,6 +5,8 @@ import { ResumeFile, type ResumeOptions } from "../../writing/resume-file.ts";
 import type { ReadOptions } from "../options.ts";
 import { firstBytesOf, type TextFile } from "../parsing/text-file.ts";
 
+export const PROGRESS_SUFFIX = ".progress";
+
 /** A resume position: all rows up to the one that starts at `line` are in the cluster or in the rejected-rows file. */
 export interface Place {
   readonly line: number;
