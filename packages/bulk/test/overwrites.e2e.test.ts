@@ -1,5 +1,5 @@
 /** An import never replaces a point with another value unless it is told to. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { CsvFile } from "./csv-files.ts";
 import { nodeForImports } from "./import-node.ts";
@@ -91,6 +91,57 @@ it.each([
   expect(await csv.import()).toMatchObject({ end: "whole" });
   writeFileSync(csv.path, `Time,v\n${T0},${other}\n`);
   expect((await csv.import()).end).toBe("CSV_CONFLICT");
+});
+
+it.each([
+  ["DOUBLE", "0.1", "FLOAT", "0.1"],
+  ["DOUBLE", "0.100000001", "FLOAT", "0.1"],
+  ["DOUBLE", "0.5", "FLOAT", "0.5"],
+  ["DOUBLE", "2", "INT32", "2"],
+  ["DOUBLE", "2.5", "INT64", "2"],
+  ["FLOAT", "0.1", "DOUBLE", "0.1"],
+  ["FLOAT", "16777216", "INT32", "16777216"],
+  ["INT64", "2", "DOUBLE", "2.0"],
+])("stops at a stored %s %s if, and only if, a %s %s changes it", async (type, value, otherType, other) => {
+  const csv = await afterImport(`Time,v(${type})\n${T0},${value}\n`, `Time,v(${otherType})\n${T0},${other}\n`);
+  const before = await csv.points();
+  const { end } = await csv.import();
+  expect(await csv.points()).toEqual(before);
+  await csv.import("--overwrite");
+  expect(end === "CSV_CONFLICT").toBe(String((await csv.points())["v"]) !== String(before["v"]));
+});
+
+it.each([
+  ["a device that does not exist", `Time,Device,v\n${T0},new,5\n${T0},a,5\n`],
+  ["a series of another type", `Time,Device,v(INT32)\n${T0},b,1\n${T0},a,5\n`],
+  ["a series that is no number", `Time,Device,v(INT32)\n${T0},c,1\n${T0},a,5\n`],
+  ["unusual names", `Time,Device,**,timestamp,a\\b,"a""b",a\`b,"a\nb",v\n${T0},a,1,1,1,1,1,1,5\n`],
+])("finds a stored point beside %s", async (_, text) => {
+  const csv = fileOf(text);
+  for (const [device, type, value] of [
+    ["a", "DOUBLE", "1"],
+    ["b", "INT32", "1"],
+    ["c", "TEXT", "'1'"],
+  ]) {
+    await node.session.execute(`CREATE TIMESERIES ${csv.device}.${device}.v ${type}`);
+    await node.session.execute(`INSERT INTO ${csv.device}.${device}(time, v) VALUES (${START_MS}, ${value})`);
+  }
+  expect(await csv.import()).toEqual({ end: "CSV_CONFLICT", said: expect.stringContaining(" 1 stored point ") });
+});
+
+it("checks the rest of a resumed import, whose rows may replace those that it has stored", async () => {
+  // With this text, each row is a batch.
+  const rows = [`${T0},1`, `${T1},x`, `${T0},2`, `${T2},3`].map((row) => `${row},${"a".repeat(400_000)}\n`);
+  const csv = fileOf(`Time,v(INT32),t(TEXT)\n${rows.join("")}`);
+  const flags = "--duplicates last --skip-column t";
+  mkdirSync(`${csv.path}.failed.csv`);
+  expect((await csv.import(flags)).said).toContain("Stored so far: 1 row");
+  rmdirSync(`${csv.path}.failed.csv`);
+  await node.session.execute(`INSERT INTO ${csv.device}(time, v) VALUES (${T2}:00Z, 9)`);
+  expect(await csv.import(flags)).toEqual({ end: "CSV_CONFLICT", said: expect.stringContaining(" 1 stored point ") });
+  await node.session.execute(`DELETE FROM ${csv.device}.v WHERE time = ${T2}:00Z`);
+  expect((await csv.import(flags)).said).toContain("resuming after line 2");
+  expect(await csv.points()).toEqual({ v: [`${T0}=2`, `${T2}=3`] });
 });
 
 it("compares the columns behind one that has no series yet", async () => {

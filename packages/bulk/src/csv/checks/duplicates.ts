@@ -28,17 +28,23 @@ export interface Repeats {
   readonly sample: string[][][];
   /** The values for which a later row has a value too. */
   readonly superseded: CellSet;
+  /** The values for which an earlier row has a value too. */
+  readonly superseding: CellSet;
   /** The time ranges of all rows. In an unsorted file, only this search reads them. */
   readonly extents: Extents;
 }
 
 /** A bit for each cell of a table. */
-class CellSet {
+export class CellSet {
   readonly #width: number;
   #bits = new Uint8Array(0);
 
   constructor(width: number) {
     this.#width = width;
+  }
+
+  get isEmpty(): boolean {
+    return this.#bits.length === 0;
   }
 
   add(line: number, column: number): void {
@@ -82,6 +88,7 @@ export async function repeatsOf(rows: RowSource, passed: (bytes: number) => void
     firstConflict: undefined,
     sample: [],
     superseded: new CellSet(rows.width),
+    superseding: new CellSet(rows.width),
     extents: plan.isAscending ? plan.extents : new Extents(),
   };
   if (plan.isAscending) return repeats;
@@ -181,7 +188,10 @@ class Comparison {
       const cell = index * this.#width + at;
       const hash = hashOf(String(value), 0x811c9dc5) || 1;
       isConflict ||= this.#cells[cell] !== 0 && this.#cells[cell] !== hash;
-      if (this.#cells[cell] !== 0) repeats.superseded.add(this.#lines[cell] as number, at);
+      if (this.#cells[cell] !== 0) {
+        repeats.superseded.add(this.#lines[cell] as number, at);
+        repeats.superseding.add(record.line, at);
+      }
       this.#cells[cell] = hash;
       this.#lines[cell] = record.line;
     }

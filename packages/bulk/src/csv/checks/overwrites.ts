@@ -77,9 +77,10 @@ async function storedLosses(tables: readonly PlannedTable[], parts: PlanningPart
     if (!(await stored.mayMeet(table.footprint))) continue;
     const prepared = await table.prepared();
     const { line } = table.first;
-    // An interrupted import was checked at its start. Since then, it may have stored values that its later rows replace.
-    if (line > 0 && prepared.repeats.conflicts > 0) continue;
-    for await (const batch of pointsOf(prepared, (_, own) => own > line, table.checked))
+    const { superseded, superseding } = prepared.repeats;
+    // An interrupted import may have stored values that its own later rows replace.
+    const omitted = line > 0 ? [superseded, superseding] : [superseded];
+    for await (const batch of pointsOf(prepared.rows, omitted, (_, own) => own > line, table.checked))
       await stored.compare(table.table.path, batch);
   }
   if (stored.hasUnreadable)

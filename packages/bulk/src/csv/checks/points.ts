@@ -2,16 +2,14 @@ import { Batch } from "../ingest/batch.ts";
 import { BATCH_FIELDS } from "../ingest/last-pass.ts";
 import { Refusal } from "../options.ts";
 import type { RowSource } from "../row-source.ts";
-import type { Repeats } from "./duplicates.ts";
+import type { CellSet } from "./duplicates.ts";
 
 const BATCH_BYTES = 8 * 1024 * 1024;
 
-/**
- * Yields the points that an import would leave in the cluster, each of them once: rejected rows are left out, and so
- * are the values that a later row replaces.
- */
+/** Yields the points that an import would write, without its rejected rows and without the `omitted` cells. */
 export async function* pointsOf(
-  { rows, repeats }: { readonly rows: RowSource; readonly repeats: Repeats },
+  rows: RowSource,
+  omitted: readonly CellSet[],
   isWanted: (time: bigint, line: number) => boolean,
   passed: (bytes: number) => void,
 ): AsyncGenerator<Batch["gathered"]> {
@@ -25,17 +23,18 @@ export async function* pointsOf(
       if (!(targets instanceof Refusal)) batch.add(record, time, targets);
     }
     if (batch.fields < BATCH_FIELDS && batch.sizeBytes < BATCH_BYTES) continue;
-    yield withoutSuperseded(batch, repeats);
+    yield without(batch, omitted);
     batch = new Batch(rows.precision);
   }
-  yield withoutSuperseded(batch, repeats);
+  yield without(batch, omitted);
 }
 
-function withoutSuperseded({ gathered }: Batch, { rows, superseded }: Repeats): Batch["gathered"] {
-  for (const { target, records, columns } of rows === 0 ? [] : gathered)
-    for (const [i, { at }] of target.columns.entries()) {
-      const values = columns[i] ?? [];
-      for (const [row, { line }] of records.entries()) if (superseded.has(line, at)) values[row] = null;
-    }
+function without({ gathered }: Batch, omitted: readonly CellSet[]): Batch["gathered"] {
+  for (const cells of omitted.filter(({ isEmpty }) => !isEmpty))
+    for (const { target, records, columns } of gathered)
+      for (const [i, { at }] of target.columns.entries()) {
+        const values = columns[i] ?? [];
+        for (const [row, { line }] of records.entries()) if (cells.has(line, at)) values[row] = null;
+      }
   return gathered;
 }

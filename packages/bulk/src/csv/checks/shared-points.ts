@@ -93,7 +93,8 @@ export class SharedPoints {
       Math.abs(Number(time % 1_000_003n)) % this.#partitions === this.#partition;
     const places = new HashList();
     const points = new HashList();
-    for await (const batch of pointsOf(await table.prepared(), isWanted, table.checked))
+    const { rows, repeats } = await table.prepared();
+    for await (const batch of pointsOf(rows, [repeats.superseded], isWanted, table.checked))
       for (const { target, times, columns } of batch) {
         const timeTexts = times.map(String);
         for (const [i, { measurement }] of target.columns.entries()) {

@@ -117,7 +117,7 @@ export class StoredPoints {
     for (const [i, { measurement, type }] of target.columns.slice(first, first + measurements.length).entries()) {
       const path = `${target.device}.${measurement}`;
       const storedType = stored.types[i + 1];
-      const comparedType = storedType === "FLOAT" ? storedType : type;
+      const comparedType = storedType === "FLOAT" || storedType === "DOUBLE" ? storedType : type;
       for (const [row, value] of columns[first + i]?.entries() ?? []) {
         const old = storedRows[row]?.[i + 1] ?? null;
         if (value === null || old === null || old === value) continue;
