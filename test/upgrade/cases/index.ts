@@ -1,4 +1,5 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
+import { CONSOLE_IMPORTS } from "./console-imports.ts";
 import { CONSOLE_LOGINS } from "./console-logins.ts";
 import { CORRECTED_MEANINGS } from "./corrected-meanings.ts";
 import { LATE_ALERTS } from "./late-alerts.ts";
@@ -13,6 +14,7 @@ import { TAG_GROUPS } from "./tag-groups.ts";
 import { TOKENS } from "./tokens.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
+  CONSOLE_IMPORTS,
   CONSOLE_LOGINS,
   CORRECTED_MEANINGS,
   LATE_ALERTS,
