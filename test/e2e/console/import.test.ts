@@ -299,20 +299,24 @@ describe("with passwords", () => {
   });
 
   it("imports with the user's privileges, and hides the file from others", async () => {
-    const { id, preview } = await upload("ann", "Time,v (kW)\n2021-01-01,1\n");
-    expect(preview?.series).toMatchObject([{ path: 'root.site.ann.f."v (kW)"' }]);
+    const { id, error } = await upload("ann", "Time,v (kW)\n2021-01-01,1\n");
+    // Nothing tells this user whether the import would replace points.
+    expect(error).toEqual({
+      code: "NO_PERMISSION",
+      message: expect.stringMatching(/READ_TIMESERIES on root.site.ann.f.*stopped before writing.*pass --overwrite/),
+    });
+    expect((await post("ann", "import/run", { id })).status).toBe(400);
     expect([await stateOf("root", id), (await post("eve", "import/run", { id })).status]).toEqual([{}, 400]);
-    await post("ann", "import/preview", { id, flags: ["--into=root.site.other"] });
+    await post("ann", "import/preview", { id, flags: ["--overwrite", "--into=root.site.other"] });
     expect((await settled("ann", id)).notices.at(-1)).toContain("needs the privilege INSERT_TIMESERIES");
     await post("ann", "import/run", { id });
     expect((await settled("ann", id)).error?.code).toBe("NO_PERMISSION");
-    await post("ann", "import/preview", { id, flags: [] });
-    await settled("ann", id);
+    await post("ann", "import/preview", { id, flags: ["--overwrite"] });
+    expect((await settled("ann", id)).preview?.series).toMatchObject([{ path: 'root.site.ann.f."v (kW)"' }]);
     await post("ann", "import/run", { id });
     const { result, notices } = await settled("ann", id);
-    expect([result?.stored, notices[0], notices.at(-1)]).toEqual([
+    expect([result?.stored, notices.at(-1)]).toEqual([
       1,
-      expect.stringContaining("without READ_TIMESERIES, the import cannot check"),
       expect.stringMatching(/1 unit could not be stored.*ALTER_TIMESERIES/),
     ]);
     expect(await asRoot("COUNT TIMESERIES root.site")).toBe("1");
@@ -348,7 +352,7 @@ describe("with passwords", () => {
       ["ann", other.id],
     ] as const;
     // The requests arrive while the first thread is still loading the importer.
-    await Promise.all(files.map(([user, id]) => post(user, "import/preview", { id, flags: [] })));
+    await Promise.all(files.map(([user, id]) => post(user, "import/preview", { id, flags: ["--overwrite"] })));
     const errors = await Promise.all(files.map(async ([user, id]) => (await settled(user, id)).error?.message));
     expect([errors.filter(Boolean), errors[2]]).toEqual([[expect.stringContaining("a file of user root")], undefined]);
   });
@@ -373,6 +377,7 @@ describe("with passwords", () => {
     });
     await logIn(page, "bob", PASSWORD);
     await choose(page, "two.csv", twoDevices(100_000));
+    await button(page, "Use --overwrite").click();
     await button(page, "Import").waitFor();
     await page.getByLabel("Device", { exact: true }).fill("root.site.two");
     await button(page, "Update preview").click();

@@ -1,6 +1,7 @@
 import { sql } from "@ringtide/client";
 import {
   counted,
+  type ErrorCode,
   hasCode,
   listed,
   nameOfNode,
@@ -36,12 +37,17 @@ export async function checkOverwrites(
   const among = await lossesAmong(shared, session);
   if (among !== undefined && !options.overwrite) {
     const separate = tables.some(({ isMovable }) => isMovable);
-    throw conflict(among, [
+    throw refusal("CSV_CONFLICT", among, [
       ...(separate ? ["To give each a device of its own, pass --devices separate"] : []),
       "To keep the values of the later one, pass --overwrite",
     ]);
   }
-  const stored = await storedLosses(tables, parts);
+  const stored = await storedLosses(tables, parts).catch((error: unknown) => {
+    if (!hasCode(error, "NO_PERMISSION")) throw error;
+    const what = `the import cannot check whether it replaces stored points, because ${error.message}`;
+    if (options.overwrite) return what;
+    throw refusal(error.code, what, ["Ask for that privilege", "To write without the check, pass --overwrite"]);
+  });
   if (options.overwrite) {
     for (const what of [among, stored]) if (what !== undefined) say(what);
     return;
@@ -50,14 +56,14 @@ export async function checkOverwrites(
   const into = options.into ?? parts.defaults?.into;
   const free =
     into !== undefined && tables.some(({ isMovable }) => isMovable) ? await freeDevice(into, parts) : undefined;
-  throw conflict(stored, [
+  throw refusal("CSV_CONFLICT", stored, [
     ...(free === undefined ? [] : [`To import into another device, pass --into ${shellQuoted(free)}`]),
     "To replace the stored points, pass --overwrite",
   ]);
 }
 
-function conflict(what: string, choices: readonly string[]): RingtideError {
-  return new RingtideError("CSV_CONFLICT", [what, "The import has stopped before writing", ...choices].join(". "));
+function refusal(code: ErrorCode, what: string, choices: readonly string[]): RingtideError {
+  return new RingtideError(code, [what, "The import has stopped before writing", ...choices].join(". "));
 }
 
 async function lossesAmong(shared: SharedPoints, session: ImportSession): Promise<string | undefined> {
@@ -71,7 +77,7 @@ async function lossesAmong(shared: SharedPoints, session: ImportSession): Promis
 }
 
 async function storedLosses(tables: readonly PlannedTable[], parts: PlanningParts): Promise<string | undefined> {
-  const { session, signal, say } = parts;
+  const { session, signal } = parts;
   const stored = new StoredPoints(session, signal);
   for (const table of tables) {
     if (!(await stored.mayMeet(table.footprint))) continue;
@@ -83,8 +89,6 @@ async function storedLosses(tables: readonly PlannedTable[], parts: PlanningPart
     for await (const batch of pointsOf(prepared.rows, omitted, (_, own) => own > line, table.checked))
       await stored.compare(table.table.path, batch);
   }
-  if (stored.hasUnreadable)
-    say("warning: without READ_TIMESERIES, the import cannot check whether it replaces stored points");
   const { count, bySeries, range, first } = stored;
   const table = tables.find((one) => one.table.path === first?.table);
   if (range === undefined || first === undefined || table === undefined) return undefined;

@@ -44,7 +44,7 @@ interface Stored {
   readonly isTruncated: boolean;
 }
 
-/** Counts the stored points that an import would replace with other values. */
+/** Counts the stored points that an import would replace with other values. It needs READ_TIMESERIES on their series. */
 export class StoredPoints {
   readonly #session: ImportSession;
   readonly #signal: AbortSignal;
@@ -53,8 +53,6 @@ export class StoredPoints {
   readonly bySeries = new Map<string, number>();
   range: TimeRange | undefined;
   first: ReplacedPoint | undefined;
-  /** The user may write some series but not read them, so their points were not compared. */
-  hasUnreadable = false;
 
   constructor(session: ImportSession, signal: AbortSignal) {
     this.#session = session;
@@ -153,8 +151,7 @@ export class StoredPoints {
       }
       return { rows, types: result.columns.map(({ type }) => type), isTruncated: all.length === limit };
     } catch (error) {
-      if (!hasCode(error, "NO_PERMISSION", "PATH_NOT_FOUND", "PATH_INVALID")) throw error;
-      this.hasUnreadable ||= error.code === "NO_PERMISSION";
+      if (!hasCode(error, "PATH_NOT_FOUND", "PATH_INVALID")) throw error;
       return { rows, types: [], isTruncated: false };
     }
   }
