@@ -1,6 +1,7 @@
 import {
   bindParameters,
   countValues,
+  fieldValue,
   hexText,
   jsonOfParameters,
   MAX_PARAMETER_VALUES,
@@ -28,8 +29,8 @@ class SqlTime {
 type SqlPart = string | number | bigint | boolean | null | Date | Uint8Array | SqlTime | SqlValue;
 
 /**
- * A statement parameter: a value, a `Date`, the result of `sql.time`, `sql.duration`, `sql.identifier` or `sql.path`, or
- * an array of these for `IN (?)`.
+ * A statement parameter: a value, a `Date`, the result of `sql.time`, `sql.duration`, `sql.identifier`, `sql.field` or
+ * `sql.path`, or an array of these for `IN (?)`.
  */
 export type SqlParameter = SqlPart | readonly SqlPart[];
 
@@ -71,6 +72,8 @@ function tag(texts: TemplateStringsArray, ...parameters: readonly SqlParameter[]
 export const sql: typeof tag & {
   /** One path node from an untrusted name. It is double-quoted if necessary, and the quotes become part of the name. */
   readonly identifier: (name: string) => SqlValue;
+  /** The node under which line protocol stores a field. Unlike `identifier`, it escapes `%` and `:`. */
+  readonly field: (name: string) => SqlValue;
   /** An untrusted path without wildcards, such as `root.home.kitchen` or `kitchen.temperature`. */
   readonly path: (path: string) => SqlValue;
   /** A time in a given unit: `sql.time(1767254400, "s")`. */
@@ -79,6 +82,7 @@ export const sql: typeof tag & {
   readonly duration: (duration: string) => SqlValue;
 } = Object.assign(tag, {
   identifier: (name: string) => new SqlValue("identifier", name),
+  field: fieldValue,
   path: (path: string) => new SqlValue("path", path),
   time: (time: TimeInput, unit: TimeUnit) => new SqlTime(time, unit),
   duration: (duration: string) => new SqlValue("duration", duration),

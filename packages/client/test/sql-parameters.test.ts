@@ -268,6 +268,7 @@ describe("a name as parameter", () => {
     expect(sql.identifier('{"path": "C:\\"}\n').text).toBe(String.raw`"{""path"": ""C:\\""}\n"`);
     for (const name of ["a--b", "a&&b", "a\u00a0b", "a-b", "0+b", "a/b", "a%2"])
       expect(sql.identifier(name).text).toBe(`\`${name}\``);
+    expect(sql.field("CO2 %").text).toBe('"CO2 %25"');
     expect(() => sql.identifier("")).toThrow("not a valid name in a statement");
   });
 

@@ -50,6 +50,7 @@ export { hasSeparator, skipInName, withQuotedEnd } from "./sql-names.ts";
 export { endOfQuoted, firstWordOf, hasInto, SqlScanner, skipBlank, trimSql } from "./sql-text.ts";
 export {
   countValues,
+  fieldValue,
   jsonOfParameters,
   MAX_PARAMETER_VALUES,
   MAX_STATEMENT_LENGTH,

@@ -6,7 +6,14 @@
 
 import { RingtideError } from "./errors.ts";
 import { SqlScanner } from "./sql-text.ts";
-import { type ParameterValue, type ParameterValues, parameterName, requireLength, SqlValue, type SqlValueKind } from "./sql-values.ts";
+import {
+  type ParameterValue,
+  type ParameterValues,
+  parameterName,
+  requireLength,
+  SqlValue,
+  type SqlValueKind,
+} from "./sql-values.ts";
 
 /** The place of one value in the text of a `BoundSql`. */
 export interface BoundValue {
@@ -109,7 +116,7 @@ function* namedPlaceholdersIn(
     if (text.startsWith("?"))
       throw new RingtideError("SQL_SYNTAX", "a ? placeholder needs its parameters as an array; by name, write $name");
     // As a text, it would silently match nothing.
-    if (text.startsWith("'$") && parameters.has(text.slice(2, -1)))
+    if (/^['"]\$/.test(text) && parameters.has(text.slice(2, -1)))
       throw refused(text.slice(2, -1), "it is inside quotes; parameters need no quotes");
     if (kind !== "word") continue;
     for (const { 0: name, index } of text.matchAll(/\$[\p{L}\p{N}_]+/gu))

@@ -3,6 +3,7 @@
 import { asRingtideError, RingtideError } from "./errors.ts";
 import { isJsonObject, JsonNumber } from "./exact-json.ts";
 import { isNode, MAX_PATH_LENGTH, quotedNode } from "./names.ts";
+import { plainNode } from "./path-tags.ts";
 import { hasSeparator } from "./sql-names.ts";
 
 /** In UTF-16 code units. */
@@ -70,6 +71,12 @@ export class SqlValue {
     if (this.kind === "boolean") return this.value === "true";
     return this.kind === "string" ? this.value : { [this.kind]: this.value };
   }
+}
+
+/** The name that line protocol gives a field, a measurement or a database. It escapes `%` and `:`. */
+export function fieldValue(name: string): SqlValue {
+  requireName(name);
+  return new SqlValue("identifier", plainNode(name));
 }
 
 function spellingOf(kind: SqlValueKind, value: string): string {
@@ -186,10 +193,11 @@ export function parametersOfJson(json: unknown): ParameterValues {
 }
 
 /** The keys of a value such as `{"time": "2026-01-31"}`. Those that InfluxQL has mean the same there. */
-const TYPED_KINDS: readonly SqlValueKind[] = [
+const TYPED_KINDS: readonly (SqlValueKind | "field")[] = [
   "time",
   "duration",
   "identifier",
+  "field",
   "path",
   "blob",
   "integer",
@@ -208,7 +216,8 @@ function valueOfJson(json: unknown): SqlValue {
   if (kind === undefined || other !== undefined)
     throw new RingtideError("TYPE_MISMATCH", `an object must have exactly one of the keys ${TYPED_KINDS.join(", ")}`);
   const inner = json[kind];
-  if (typeof inner === "string") return new SqlValue(kind, inner.toWellFormed());
+  if (typeof inner === "string")
+    return kind === "field" ? fieldValue(inner.toWellFormed()) : new SqlValue(kind, inner.toWellFormed());
   if (inner instanceof JsonNumber && (kind === "integer" || kind === "float")) return new SqlValue(kind, inner.text);
   const advice = kind === "time" ? ". For a time in the cluster's precision, send a plain integer" : "";
   throw new RingtideError("TYPE_MISMATCH", `the value of "${kind}" must be a string${advice}`);

@@ -16,6 +16,7 @@ function withoutPlaces(tree: object): string {
 }
 
 it.for([
+  ["SELECT $f FROM root.a", '{"f": [{"field": "Load (%)"}, {"field": "rh%"}]}', '"Load (%25)", `rh%25`'],
   ["SELECT v FROM root.** WHERE TAGS(site) = $s", '{"s": "o\'x", "unused": 1}', "TAGS(site) = 'o''x'"],
   ["SELECT v FROM root.** WHERE TAGS(site) IN ($s)", '{"s": ["a", "b"]}', "IN ('a', 'b')"],
   [
@@ -115,6 +116,7 @@ describe("a value", () => {
 it.for([
   ["s = $a", "{}", "parameter $a of the statement: it has no value"],
   ["s = '$a'", '{"a": "x"}', "parameters need no quotes"],
+  ['s = "$a"', '{"a": "x"}', "parameters need no quotes"],
   ["s = $constructor", "{}", "it has no value"],
   ["s = ?", '{"a": 1}', "needs its parameters as an array"],
   ["s = ?", "[]", "the number of ? placeholders (1)"],

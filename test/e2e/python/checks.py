@@ -11,6 +11,11 @@ def check_page():
     for table in [pa.Table.from_pandas(pandas_of(result)), pl.read_ipc_stream(result).to_arrow()]:
         assert {name.strip('"'): values for name, values in table.to_pydict().items()} == expected, table
     assert list(rows["cars"]) == ["3", "4", "5"], rows
+    awkward = pd.DataFrame({"Load (%)": [1.5], "rh%": [2.5], "a:b": [3.5]}, index=times[:1])
+    with InfluxDBClient(URL, token=TOKEN, org="-") as client:
+        client.write_api(SYNCHRONOUS).write("city", record=awkward, data_frame_measurement_name="odd")
+    found = pl.read_ipc_stream(sql("SELECT $f FROM root.city.odd", f=[{"field": name} for name in awkward]))
+    assert found.row(0)[1:] == (1.5, 2.5, 3.5), found
 
 
 def check_types():

@@ -30,10 +30,10 @@ export function checkArguments(given: readonly QueryArgument[]): boolean {
   return hasParameters;
 }
 
-/** `identifier(…)` and `path(…)` are no functions of DuckDB. They only say that a text is a name. */
+/** `identifier(…)`, `field(…)` and `path(…)` are no functions of DuckDB. They only say that a text is a name. */
 function nameKindOf({ expression }: QueryArgument): string | undefined {
   const name = expression.class === "FUNCTION" && expression.arguments.length === 1 ? expression.function_name : "";
-  return /^(?:identifier|path)$/i.test(name) ? name.toLowerCase() : undefined;
+  return /^(?:identifier|field|path)$/i.test(name) ? name.toLowerCase() : undefined;
 }
 
 /** Returns what DuckDB must evaluate for an argument. */
