@@ -18,7 +18,7 @@ async function piecesOf(shape: ResultShape, batches: readonly ColumnBatch[], zon
   const all: Uint8Array[] = [];
   for (;;) {
     const { value, done } = await pieces.next();
-    all.push(value);
+    all.push(value.slice());
     if (done === true) return all;
   }
 }

@@ -17,7 +17,7 @@ import * as arrow from "@uwdata/flechette";
 import type { ResultEncoding, ResultStyle } from "./formats.ts";
 
 /** Readers pay for each record batch, so small batches are joined up to these sizes. */
-const RECORD_BYTES = 1 << 20;
+const RECORD_BYTES = 256 * 1024;
 const RECORD_COLUMN_PARTS = 16_384;
 
 /** Each message begins with four bytes 0xff and its length. A length of 0 ends the stream. */
@@ -50,7 +50,8 @@ export function arrowEncoding(shape: ResultShape, style: ResultStyle): ResultEnc
   const types = shape.columns.map(({ type }) => (type === "TIMESTAMP" ? time : (TYPES[type] ?? arrow.utf8())));
   if (shape.hasTime) types.unshift(time);
   const fields = distinct(headerOf(shape)).map((name, at) => arrow.field(name, types[at] as arrow.DataType));
-  const schemaBytes = streamOf(fields, []).length - LENGTH_BYTES;
+  const sink = new ReusedSink();
+  const schemaBytes = streamOf(sink, fields, []).length - LENGTH_BYTES;
   return {
     contentType: "application/vnd.apache.arrow.stream",
     notes: () => [],
@@ -67,13 +68,13 @@ export function arrowEncoding(shape: ResultShape, style: ResultStyle): ResultEnc
         rows += batch.rows;
         bytes += decodedBytesOf(batch);
         if (bytes < RECORD_BYTES && parts.length * fields.length < RECORD_COLUMN_PARTS) continue;
-        yield streamOf(fields, parts, rows).subarray(start, -LENGTH_BYTES);
+        yield streamOf(sink, fields, parts, rows).subarray(start, -LENGTH_BYTES);
         start = schemaBytes;
         parts = [];
         rows = 0;
         bytes = 0;
       }
-      return streamOf(fields, parts, rows).subarray(start);
+      return streamOf(sink, fields, parts, rows).subarray(start);
     },
     failure: failureOf,
     cutsOnFailure: true,
@@ -89,14 +90,47 @@ function failureOf({ code, message }: RingtideError): Uint8Array {
   return bytes;
 }
 
+/** Takes the library's output. Its own sink allocates a buffer for each stream, which costs more than the copying. */
+class ReusedSink {
+  #bytes = new Uint8Array(0);
+  #length = 0;
+
+  write(bytes: Uint8Array): void {
+    const end = this.#length + bytes.byteLength;
+    if (end > this.#bytes.length) {
+      const larger = new Uint8Array(2 * end);
+      larger.set(this.#bytes.subarray(0, this.#length));
+      this.#bytes = larger;
+    }
+    this.#bytes.set(bytes, this.#length);
+    this.#length = end;
+  }
+
+  pad(count: number): void {
+    this.write(new Uint8Array(count));
+  }
+
+  /** The result is valid until the next `write`. */
+  finish(): Uint8Array {
+    const bytes = this.#bytes.subarray(0, this.#length);
+    this.#length = 0;
+    return bytes;
+  }
+}
+
 /** Returns a stream with one record batch, or none if there are no parts. */
-function streamOf(fields: arrow.Field[], parts: readonly (readonly Column[])[], rows = 0): Uint8Array {
+function streamOf(
+  sink: ReusedSink,
+  fields: arrow.Field[],
+  parts: readonly (readonly Column[])[],
+  rows = 0,
+): Uint8Array {
   const columns = fields.map(({ type }, at) => {
     const own = parts.map((part) => part[at] as Column);
     const column = own.length > 1 ? concatColumns(own) : own[0];
     return new arrow.Column(column === undefined ? [] : [batchOf(column, type, rows)], type);
   });
-  return arrow.tableToIPC(new arrow.Table({ fields }, columns), { format: "stream" }) as Uint8Array;
+  return arrow.tableToIPC(new arrow.Table({ fields }, columns), { format: "stream", sink }) as Uint8Array;
 }
 
 function batchOf(column: Column, type: arrow.DataType, rows: number): arrow.Batch<unknown> {
