@@ -120,6 +120,10 @@ export const BENCH: Script = {
       description:
         "the queries of TSBS over thousands of hosts, in InfluxQL (--influxql) or their load (--load-only), compared with other databases",
     },
+    frames: {
+      file: "bench/peers/frames.ts",
+      description: "pandas and Polars read 10 million points as Arrow, compared with QuestDB's fastest format",
+    },
     overload: {
       file: "bench/peers/overload.ts",
       description: "600 senders that offer 2 and 10 times the capacity, compared with other databases",
