@@ -330,6 +330,26 @@ groups:
             The node cannot work once it reaches the limit. Raise it (LimitNOFILE in the systemd unit, or ulimit -n) and
             restart the node.
 
+      # These two use the lowest age that any node reports, because a partitioned node does not know of the latest contacts.
+      - alert: RingtideSourceSilent
+        expr: min by (job, source, path) (ringtide_source_silent_seconds) > 1800 + 2 * max by (job, source, path) (ringtide_source_period_seconds)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sync source {{ $labels.source }} ({{ $labels.path }}) is silent"
+          description: >-
+            Queries here lack its recent rows. Check its sync clients and the network. If it no longer syncs to this
+            cluster, run nodetool sync --forget {{ $labels.path }}.
+
+      - alert: RingtideSourceBehind
+        expr: min by (job, source, path) (ringtide_source_behind_seconds) > 3600 + 3 * max by (job, source, path) (ringtide_source_period_seconds)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Sync source {{ $labels.source }} ({{ $labels.path }}) is behind"
+          description: >-
+            Unless it is also silent, it is paused, stalled or sending a backlog. nodetool sync at the source shows which.
+
       - alert: RingtideCopyBehind
         expr: max by (job, copy) (ringtide_copy_behind_seconds) > 86400
         for: 10m

@@ -6,6 +6,7 @@ import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
+import { greet, syncConnection } from "../support/sync-client.ts";
 import { comparedFrom } from "./support/asking.ts";
 import { hasSwitchedTo, releasedNodes } from "./support/released-nodes.ts";
 import { PREVIOUS } from "./support/releases.ts";
@@ -67,6 +68,14 @@ async function work(sites: Awaited<ReturnType<typeof startSites>>, target: NodeP
   };
 }
 
+/** Greets as a site, whose contact and default policy only an upgraded cluster may put into its meta log. */
+async function greetAsSite({ sync }: NodeProcess): Promise<void> {
+  const connection = syncConnection(addressOf(sync));
+  const paths = ["root.site:s07.hall"];
+  const greeting = { targetPath: "root.site:s07", storageGroups: paths, defaultPolicies: paths, lag: { ms: 0 } };
+  await greet(connection, greeting).finally(() => connection.close());
+}
+
 it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records while it is mixed, held and rolled back`, async () => {
   const sites = await startSites();
   const { nodes, home, restart } = sites;
@@ -76,6 +85,8 @@ it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records w
   await operate(parseAddress(first.rpc), { do: "createExport", ...archive, isArchive: true });
 
   await restart([first], "today", HOLD);
+  await greetAsSite(first);
+  await run(first, "INSERT INTO root.site:s07.hall.oven(time, temp) VALUES (1, 200.5)");
   const mixed = await work(sites, first, "mixed");
   await restart(others, "today", HOLD);
   const held = await work(sites, first, "held");
@@ -93,5 +104,11 @@ it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records w
   await restart(nodes, "today");
   await expect.poll(() => hasSwitchedTo(NEWEST_CLUSTER_VERSION, nodes)).toBe(true);
   expect(await work(sites, first, "upgraded")).toMatchObject(OUTCOME);
+  const columns = await run(first, "SHOW MEASUREMENT COLUMNS root.hall.oven");
+  expect(columns.map((row) => row.split(" ", 3).join(" "))).toEqual(["hall oven site", "hall oven temp"]);
+  await greetAsSite(first);
+  const siteReport = async () =>
+    (await operate(parseAddress(first.rpc), { do: "sync" })).sources.find(({ clusterName }) => clusterName === "edge");
+  await expect.poll(siteReport).toHaveProperty("secondsBehind");
   for (const node of nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
 });

@@ -35,6 +35,7 @@ export {
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { canImproveSpread, placeOf } from "./base/spread.ts";
 export { differenceText, standingOf, stateDifference } from "./base/state-difference.ts";
+export type { SavedContact } from "./base/status.ts";
 export {
   type BrokenLink,
   type DiskStatus,
@@ -91,6 +92,7 @@ export { TurnQueue } from "./group/turn-queue.ts";
 export { NodeHealth } from "./health/node-health.ts";
 export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
+export { secondsSince } from "./health/source-contacts.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
 export { type EpisodeRecord, type Evicted, mergeEvicted, type RuleHistory, recordOf } from "./meta/alert-history.ts";
@@ -128,7 +130,7 @@ export { MetaStore } from "./meta/meta-store.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { MAX_RULE_INSTANCES, type PendingChanges, type PendingInstance } from "./meta/pending-alerts.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
-export type { SourcePlan } from "./meta/sources.ts";
+export { MAX_SITE_DEFAULTS, type SourcePlan } from "./meta/sources.ts";
 export { MetaState } from "./meta/state.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";
 export type { Subscription } from "./meta/subscriptions.ts";

@@ -44,6 +44,8 @@ const FEATURES = {
   alertChanges: 7,
   /** The meta group keeps subscriptions. */
   subscriptions: 7,
+  /** InfluxQL reads the databases of sites, and the meta group keeps the contacts and default policies of sync sources. */
+  sites: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

@@ -40,6 +40,7 @@ export {
 } from "./retention-policies.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
+export * from "./site-paths.ts";
 export {
   type BoundSql,
   type BoundValue,

@@ -2,7 +2,7 @@
 
 export interface RetentionPolicy {
   readonly name: string;
-  /** Nodes below root. There are several only if SQL has written the same name with and without quotes. */
+  /** Nodes below root, or below a site. SQL may have written the same name with and without quotes. */
   readonly paths: readonly string[];
   /** The storage groups at or below `paths`. Only `autogen` can be without any. */
   readonly storageGroups: readonly string[];
@@ -20,6 +20,10 @@ export interface PolicyDatabase {
   /** As in InfluxDB, it can name a policy that was dropped. */
   readonly defaultPolicy: string;
   readonly policies: readonly RetentionPolicy[];
+  /** The sites that have this database, each with its own default policy if that is known. */
+  readonly sites?: readonly { readonly path: string; readonly defaultPolicy: string | undefined }[];
+  /** The paths below which another cluster's tree is stored, so that a measurement here would merge several of its own. */
+  readonly mergedPaths?: readonly string[];
 }
 
 type PolicyState = "missing" | "implicit" | "declared";

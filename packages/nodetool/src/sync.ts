@@ -96,15 +96,16 @@ export function syncText({ copies, troubles, sources }: SyncReport): string {
   for (const { node, centre, code, text } of troubles)
     lines.push(`the sync client of node ${node} cannot send to ${centre}:`, `  ${code}: ${text}`);
   if (sources.length > 0) {
-    const rows = table(["From", "Below", "Last contact", "Rate"]);
+    const rows = table(["From", "Below", "Lag", "Last contact", "Rate"]);
     for (const source of sources) rows.push(sourceRow(source));
     lines.push(rows.toString());
   }
   return lines.join("\n");
 }
 
-function sourceRow({ clusterName, targetPath, secondsSilent, bytesPerSecond }: SourceReport): string[] {
-  return [clusterName, targetPath, contactText(secondsSilent), `${bytesText(bytesPerSecond)}/s`];
+function sourceRow({ clusterName, targetPath, secondsBehind, secondsSilent, bytesPerSecond }: SourceReport): string[] {
+  const lag = secondsBehind === undefined ? "unknown" : secondsText(secondsBehind);
+  return [clusterName, targetPath, lag, contactText(secondsSilent), `${bytesText(bytesPerSecond)}/s`];
 }
 
 function secondsText(seconds: number): string {

@@ -92,7 +92,7 @@ const sync: SyncReport = {
   sources: [
     {
       ...{ id: "3", clusterName: "factory9", clusterUuid: "u", targetPath: "root.factory9" },
-      ...{ secondsSilent: 61, bytesPerSecond: 3 * 1024 },
+      ...{ secondsSilent: 61, secondsBehind: 75, bytesPerSecond: 3 * 1024 },
     },
   ],
 };
@@ -135,7 +135,7 @@ it("shows the lag and losses of sync targets, and the sync sources", () => {
   const text = syncText(sync);
   expect(text).toMatch(/headquarters │ root.factory7 │ sends │ 1023.0 GiB │ 111.1 h │ 3 s ago/);
   expect(text).toMatch(/new +│ +│ waits │ 1.0 GiB +│ all +│ unknown/);
-  expect(text).toMatch(/factory9 │ root.factory9 │ 61 s ago +│ 3.0 KiB\/s/);
+  expect(text).toMatch(/factory9 │ root.factory9 │ 75 s +│ 61 s ago +│ 3.0 KiB\/s/);
   expect(text.split("\n").filter((line) => !/^[┌│├└]/.test(line))).toEqual([
     "headquarters: points expired before they were sent:",
     "  2026-01-01T00:00:00.000Z to 2026-01-08T00:00:00.000Z",

@@ -264,8 +264,10 @@ export interface SourceReport {
   readonly clusterName: string;
   readonly clusterUuid: string;
   readonly targetPath: string;
-  /** The time since the last contact. Absent if there has been none since the nodes started. */
+  /** The time since the last contact. Absent if none is recorded. */
   readonly secondsSilent?: number;
+  /** The time since this cluster last had all rows of the source. Absent if the source has not reported that. */
+  readonly secondsBehind?: number;
   readonly bytesPerSecond: number;
 }
 

@@ -11,9 +11,19 @@ import {
   utf8Text,
   VERSION,
 } from "@ringtide/common";
-import type { ChangeFeed, ChangeFeedPosition, CopyLinks, CopyNext, CopyRequest, CopySource } from "@ringtide/proto";
+import type {
+  ChangeFeed,
+  ChangeFeedPosition,
+  CopyLinks,
+  CopyNext,
+  CopyReport,
+  CopyRequest,
+  CopySource,
+} from "@ringtide/proto";
 import { COPY_COMMAND, parseFields, readCommand } from "@ringtide/proto/commands";
 import { collecting, ticket } from "./exports/collectors.ts";
+import { collectFacts } from "./operator/facts.ts";
+import { copyReport } from "./operator/sync.ts";
 import { otherDirectoriesOf } from "./other-directories.ts";
 import type { Serving } from "./readiness.ts";
 
@@ -46,6 +56,8 @@ export async function answerCopy(serving: Serving, json: string): Promise<object
       return collecting(serving, command);
     case "ticket":
       return ticket(serving, command);
+    case "lag":
+      return lag(serving, command);
     case "unlink":
       return { changed: await cluster.rangeLinks.unlink({ group: command.group, copy: command.centre }) };
     case "tell": {
@@ -80,6 +92,14 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
       ...passesOn.map((one) => ({ ...one, path: `${targetPath}${one.path.slice("root".length)}` })),
     ]),
   };
+}
+
+async function lag({ cluster }: Serving, { feed }: CopyRequest<"lag">): Promise<Pick<CopyReport, "secondsBehind">> {
+  const facts = await collectFacts(cluster);
+  const copy = facts.copies.find(({ id }) => id === feed);
+  if (copy === undefined) return {};
+  const { secondsBehind, silentGroups } = copyReport(copy, facts);
+  return secondsBehind === undefined || silentGroups.length > 0 ? {} : { secondsBehind };
 }
 
 async function begin({ cluster, random }: Serving, { name, settings }: CopyRequest<"begin">): Promise<ChangeFeed> {

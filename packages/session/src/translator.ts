@@ -14,6 +14,8 @@ export interface TranslatedQuery {
   /** The paths below which the query reads and writes. */
   readonly sources: readonly string[];
   readonly targets: readonly string[];
+  /** Returns the patterns of `sources` at the sites that exist now. */
+  siteSources(): readonly string[];
   /** True if a result depends on more than its window, for example on where the range of its run begins. */
   readonly dependsOnRun: boolean;
   /** How far a run reads before its range. */

@@ -82,7 +82,18 @@ export class Meeting {
   /** Returns the defaults of the databases that have other policies than `autogen`. */
   #chosenDefaults(source: CopySource): readonly string[] {
     const policies = policiesOf(source);
-    return defaultPoliciesThere(source, this.#settings).filter((path) => policies.has(policyOfPath(path).database));
+    const databaseOf = (path: string) => policyOfPath(pathHere(path, this.#settings.targetPath)).database;
+    return defaultPoliciesThere(source, this.#settings).filter((path) => policies.has(databaseOf(path)));
+  }
+
+  /** Tells the target how far it is behind. Without new rows, this is the only contact of a round. */
+  async reportLag(signal: AbortSignal): Promise<void> {
+    const source = await this.#node.greet();
+    const feed = source.feeds.find(({ id }) => id === this.#feed);
+    if (feed === undefined) return;
+    const { secondsBehind } = await this.#node.lag(feed.id);
+    const lagMs = secondsBehind === undefined ? undefined : secondsBehind * 1000;
+    await this.#greet(source, feed.id, signal, feed.settings.clusterUuid, lagMs);
   }
 
   #log(side: "source" | "target", notes: readonly string[]): void {
@@ -118,7 +129,13 @@ export class Meeting {
   }
 
   /** `targetUuid` is the cluster that the feed belongs to. Any other cluster records and creates nothing. */
-  async #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
+  async #greet(
+    source: CopySource,
+    feed: number,
+    signal: AbortSignal,
+    centreUuid = "",
+    lagMs?: number,
+  ): Promise<SyncWelcome> {
     const { clusterUuid, clusterName, precision, version } = source;
     const { targetPath } = this.#settings;
     const storageGroups = storageGroupsThere(source.storageGroups, this.#settings);
@@ -135,6 +152,8 @@ export class Meeting {
       protocolMax: SYNC_PROTOCOL.max,
       targetPath,
       passesOn,
+      periodMs: this.#settings.periodMs,
+      ...(lagMs !== undefined && { lag: { ms: lagMs } }),
       defaultPolicies: [...defaultPoliciesThere(source, this.#settings)],
     };
     const welcome = await this.#target.greet(greeting, signal);

@@ -1,4 +1,11 @@
-import { isPrefixPath, MAX_PATH_LENGTH, type PolicyMap, policyOfPath, policyPathsOf } from "@ringtide/common";
+import {
+  isPrefixPath,
+  isSitePath,
+  MAX_PATH_LENGTH,
+  type PolicyMap,
+  policyOfPath,
+  policyPathsOf,
+} from "@ringtide/common";
 import { type ImportItem, withOnlyColumns } from "@ringtide/engine";
 import type { CopyRefusal, CopySource } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
@@ -65,9 +72,10 @@ export function policiesOf({ policies }: CopySource): PolicyMap {
   return new Map(policies);
 }
 
-/** Returns the default retention policies that are sent. Below another target path, policies are ordinary paths. */
+/** Returns the default retention policies that are sent. Below a path that is no site, policies are ordinary paths. */
 export function defaultPoliciesThere(source: CopySource, settings: PathSettings): readonly string[] {
-  if (settings.targetPath !== ROOT || !source.isCurrent) return [];
+  const hasPolicies = settings.targetPath === ROOT || isSitePath(settings.targetPath);
+  if (!hasPolicies || !source.isCurrent) return [];
   const policies = policiesOf(source);
   // A database that was dropped and created again may have returned to `autogen`, so those are listed too.
   const defaults = policyPathsOf(source.storageGroups).map(

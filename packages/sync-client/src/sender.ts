@@ -41,6 +41,9 @@ interface VerifyOptions {
   readonly signal: AbortSignal;
 }
 
+/** Each report is a login at the target, and a call to all nodes of the source. */
+const MIN_REPORT_INTERVAL_MS = 10_000;
+
 /** The sync client: sends the rows of one node's groups to a target cluster, in rounds. */
 export class Sender {
   readonly #ports: SenderPorts;
@@ -54,6 +57,7 @@ export class Sender {
   #isShown = true;
   /** Set if the last round did not send a default retention policy. */
   #omission: string | undefined;
+  #reportedMs = Number.NEGATIVE_INFINITY;
 
   private constructor(ports: SenderPorts, settings: SenderSettings, events: SenderEvents, log: SyncLog) {
     this.#ports = ports;
@@ -79,6 +83,7 @@ export class Sender {
       const sinceMs = clock.monotonicMs();
       try {
         const report = await this.round(signal);
+        if (clock.monotonicMs() - this.#reportedMs >= MIN_REPORT_INTERVAL_MS) await this.reportLag(signal);
         if (!report.isPaused) this.#condition.sends(() => logger.info("sync resumed"));
         if (this.#omission !== undefined) await this.#tellNode({ code: DEFAULT_POLICY_OMITTED, text: this.#omission });
         else if (this.#isShown) await this.#tellNode(undefined);
@@ -92,6 +97,20 @@ export class Sender {
     }
     // Clear the reported error on shutdown, so that nodetool stops showing it.
     if (this.#isShown) await this.#tellNode(undefined);
+  }
+
+  /** Tells the target how far it is behind. Call it after a round, whose rows have arrived even if this fails. */
+  async reportLag(signal: AbortSignal): Promise<void> {
+    try {
+      await this.#meeting.reportLag(signal);
+      this.#reportedMs = this.#ports.clock.monotonicMs();
+    } catch (error) {
+      signal.throwIfAborted();
+      // The target reports the silence, and the next round with rows reports the cause.
+      this.#ports.logger.debug("failed to report the lag to the target", { reason: String(error) });
+    } finally {
+      this.#meeting.close();
+    }
   }
 
   async #tell(error: RingtideError): Promise<void> {

@@ -1,14 +1,18 @@
-import type { ClusterApi, SourcePlan } from "@ringtide/cluster";
+import { type ClusterApi, MAX_SITE_DEFAULTS, type SourcePlan } from "@ringtide/cluster";
 import {
   addressText,
   hasCode,
   isPrefixPath,
+  isSitePath,
   policyOfPath,
   RingtideError,
   requireShortPath,
+  siteOf,
   splitPath,
+  supports,
   uncopiedDefaultText,
   VERSION,
+  withoutSite,
 } from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
 import { type EndpointHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
@@ -31,10 +35,12 @@ export async function greet(
   refuseOtherPrecision(greeting, cluster);
   refuseCircle(greeting, cluster);
   await node.sessions.require(principal, needsOfImport(targetPath), IMPORT);
+  refuseUnreadableSite(greeting, cluster);
   let policyNotes: readonly string[] = [];
   // A client without a feed for this cluster only learns the cluster's identity.
   if (greeting.feed > 0 && ["", record.clusterUuid].includes(greeting.centreUuid)) {
     await noteSource(greeting, cluster);
+    await noteSiteDefaults(greeting, cluster);
     await createStorageGroups(greeting, principal, node);
     policyNotes = await copyDefaultPolicies(greeting, principal, node);
     node.sessions.noteLogIn(principal);
@@ -123,7 +129,40 @@ async function noteSource(
     );
   if (JSON.stringify(known) !== JSON.stringify(source))
     await coordinator.writeMeta(undefined, { kind: "noteSource", ...source });
-  sourceContacts.heard(feed, 0);
+  sourceContacts.heard(feed, 0, { periodMs: greeting.periodMs || undefined, lagMs: greeting.lag?.ms });
+}
+
+/** Rejects a new source whose databases InfluxQL would not find below the path of its site. */
+function refuseUnreadableSite({ targetPath, storageGroups, feed }: SyncGreeting, { metaState }: ClusterApi): void {
+  const site = siteOf(targetPath);
+  if (site === undefined || metaState.sourcePaths.targetPaths.includes(targetPath) || metaState.sources.has(feed))
+    return;
+  const refuse = (message: string) => new RingtideError("CONFIG_CONFLICT", message);
+  if (site.path !== targetPath) throw refuse(`${targetPath} is below a site: set target_path to ${site.path}`);
+  if (metaState.storageGroupOf(targetPath) !== undefined)
+    throw refuse(
+      `${targetPath} is a database on the target, but must contain those of the site: drop it, or use another name`,
+    );
+  const relayed = storageGroups.find((path) => siteOf(withoutSite(path)) !== undefined);
+  if (relayed !== undefined)
+    throw refuse(`${withoutSite(relayed)} already belongs to a site: relay it with target_path=root`);
+}
+
+/** Records the default retention policies of a site. A greeting need not name all its databases. */
+async function noteSiteDefaults(
+  { targetPath: site, defaultPolicies }: SyncGreeting,
+  { metaState, coordinator }: ClusterApi,
+): Promise<void> {
+  if (!isSitePath(site) || !supports(metaState, "sites")) return;
+  for (const path of defaultPolicies)
+    if (splitPath(path).length !== 3 || !isPrefixPath(site, path))
+      throw new RingtideError("PATH_INVALID", `${path} is not a retention policy of ${site}`);
+  const known = metaState.sourcePaths.defaultsOf(site);
+  const byDatabase = new Map(
+    [...known, ...defaultPolicies].map((path) => [policyOfPath(withoutSite(path)).database, path]),
+  );
+  const paths = Array.from(byDatabase.values()).slice(0, MAX_SITE_DEFAULTS);
+  if (paths.join() !== known.join()) await coordinator.writeMeta(undefined, { kind: "noteSiteDefaults", site, paths });
 }
 
 async function createStorageGroups(

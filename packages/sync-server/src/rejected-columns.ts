@@ -1,5 +1,5 @@
 import type { ClusterApi } from "@ringtide/cluster";
-import { asRingtideError, isPrefixPath, type RingtideError, splitPath, splitSeries } from "@ringtide/common";
+import { asRingtideError, databaseAround, isPrefixPath, type RingtideError, splitSeries } from "@ringtide/common";
 import { type ImportItem, LAST_TICKS, withOnlyColumns } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import { refusedSeries } from "@ringtide/session";
@@ -205,7 +205,7 @@ function invalidSeries({ device, measurements }: ImportItem): readonly (readonly
 /** Returns true if this device has no storage group and cannot get one. The error may concern another device. */
 function lacksGroup(device: string, { code }: RingtideError, cluster: KnownCluster): boolean {
   if (cluster.storageGroupOf(device) !== undefined) return false;
-  const top = splitPath(device).slice(0, 2).join(".");
+  const top = databaseAround(device);
   return (
     code === "STORAGE_GROUP_NOT_FOUND" || cluster.storageGroups.some((path) => path !== top && isPrefixPath(top, path))
   );

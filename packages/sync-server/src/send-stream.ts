@@ -92,8 +92,11 @@ export class SendStream {
       const incoming = new IncomingRange(range);
       refuseOldClient(range.protocol);
       this.#range = incoming;
-      this.#heard(this.#range, 0);
-      this.#queue.add({ ...this.#range.beginning, done: (outcome) => this.#answer(sequence, outcome) });
+      const done = (outcome: Outcome): void => {
+        if (outcome.error === undefined) this.#heard(incoming, 0);
+        this.#answer(sequence, outcome);
+      };
+      this.#queue.add({ ...incoming.beginning, done });
     } else if (chunk !== null && this.#range !== undefined) await this.#readChunk(sequence, chunk, this.#range);
     else
       throw new RingtideError(
@@ -104,7 +107,7 @@ export class SendStream {
 
   async #readChunk(sequence: number, chunk: SyncChunk, range: IncomingRange): Promise<void> {
     const { memory, compression, calls, chunkBytes, joinedBytes } = this.#options;
-    this.#heard(range, chunk.items.length);
+    const sentBytes = chunk.items.length;
     const bufferedBytes = memoryOf(chunk, chunkBytes);
     await memory.take(bufferedBytes, this.#cut.signal);
     const sinceMs = calls.nowMs;
@@ -112,7 +115,10 @@ export class SendStream {
     const end = () => {
       memory.give(bufferedBytes);
       const outcome = joined(outcomes);
-      if (outcome.error === undefined) calls.inserted(sinceMs, outcome.affected);
+      if (outcome.error === undefined) {
+        calls.inserted(sinceMs, outcome.affected);
+        this.#heard(range, sentBytes);
+      }
       this.#answer(sequence, outcome);
     };
     try {
@@ -137,6 +143,7 @@ export class SendStream {
     }
   }
 
+  /** Only an accepted part counts, because anybody can name the feed of another source. */
   #heard({ origin }: IncomingRange, bytes: number): void {
     this.#options.serving().cluster.sourceContacts.heard(origin.feed, bytes);
   }

@@ -5,6 +5,7 @@ import type { SyncRefused } from "@ringtide/proto";
 import type { Principal, ServingNode } from "@ringtide/session";
 import { type Notices, resolved } from "./conflicts.ts";
 import type { IncomingRange, Piece } from "./incoming-range.ts";
+import { withoutHiddenTags } from "./site-tags.ts";
 
 const BACKOFF = { firstPauseMs: 50, longestPauseMs: 2000 };
 /** Another writer may create series while the entry is in flight. Only the next rejection then lists them. */
@@ -36,7 +37,8 @@ interface TakeOptions {
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
   range.rejectedColumns.forgetIfMany();
   const taken: Taken = { affected: 0, expired: 0, refused: [], conflicts: [], heldBack: [] };
-  const all = pieces.flatMap(({ items }) => items);
+  const sent = pieces.flatMap(({ items }) => items);
+  const all = withoutHiddenTags(range, sent, taken);
   if (all.some(isChecked)) await takeChecked(range, all, taken, options);
   else await takeItems(range, all, taken, options);
   return taken;

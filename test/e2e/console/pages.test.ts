@@ -254,7 +254,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
       .toEqual([expect.stringMatching(/^<img src=x .* \| paused \| .* MiB \| unknown$/)]);
     await expect
       .poll(() => rowsOf(page, "Sync sources"))
-      .toEqual([expect.stringMatching(/^edge \| root.edge \| 0 B\/s \| .* ago$/)]);
+      .toEqual([expect.stringMatching(/^edge \| root.edge \| 0 B\/s \| .* ago \| unknown$/)]);
     await shell(await commandOf(card(page, "Sync")));
     await card(page, "Sync").getByText("waiting for a sync client").waitFor();
 

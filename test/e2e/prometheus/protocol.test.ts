@@ -70,6 +70,11 @@ function expectSame(actual: readonly TimeSeries[], expected: readonly TimeSeries
   expect(new Set(actual)).toEqual(new Set(expected));
 }
 
+it("reads the series of sites with their site as a label", async () => {
+  for (const site of ["a", "b"]) await sql(`INSERT INTO root.site:${site}.fleet.up.job:node(time, value) VALUES (${T}, 1.0)`);
+  expectSame(await read("fleet"), [series("up", { job: "node", site: "a" }), series("up", { job: "node", site: "b" })]);
+});
+
 describe("a write", () => {
   it("stores a series where line protocol would, on both ports and under InfluxDB's paths", async () => {
     const up = (value: number) => series("up", { job: "node", instance: "10.0.0.7:9100" }, [[T + value, value]]);

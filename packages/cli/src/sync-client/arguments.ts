@@ -23,7 +23,7 @@ Options:
   --version             print the version and exit
 
 Examples:
-  sbin/start-sync-client.sh --server_ip 10.0.0.1 --target_path root.factory7
+  sbin/start-sync-client.sh --server_ip 10.0.0.1 --target_path root.site:factory7
   sbin/start-sync-client.sh -c /etc/ringtide --data_dirs /var/lib/ringtide/data
   sbin/start-sync-client.sh --server_ip 10.0.0.1,10.0.0.2 --once
   sbin/start-sync-client.sh --server_ip 10.0.0.1 --verify root.line1

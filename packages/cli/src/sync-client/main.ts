@@ -116,6 +116,7 @@ async function run(argv: readonly string[]): Promise<number> {
     const report = await (resent === undefined
       ? sender.round(signal)
       : sender.resend(resent.path, resent.rangeIn, signal));
+    if (resent === undefined) await sender.reportLag(signal);
     if (!report.isPaused) screen.report(report);
     return report.refused === 0 && !report.isPaused ? ExitCode.done : ExitCode.forPeople;
   } finally {

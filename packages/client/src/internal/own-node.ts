@@ -103,6 +103,10 @@ export class OwnNode {
     await this.#ask({ do: "tell", centre, ...trouble });
   }
 
+  lag(feed: number): Promise<{ readonly secondsBehind?: number }> {
+    return this.#ask({ do: "lag", feed });
+  }
+
   async unlink(group: number, centre: string): Promise<void> {
     await this.#ask({ do: "unlink", group, centre });
   }

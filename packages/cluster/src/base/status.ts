@@ -102,6 +102,16 @@ export interface SourceContact {
   readonly bytesPerSecond: number;
 }
 
+/** The last contact of a source cluster, as the meta group stores it. The times are those of this cluster. */
+export interface SavedContact {
+  readonly feed: number;
+  readonly atMs: number;
+  /** This cluster has all rows that the source had received by then. Absent if the source does not report its lag. */
+  readonly completeMs?: number;
+  /** The period of its sync clients. */
+  readonly periodMs?: number;
+}
+
 export interface IncomingSnapshot {
   readonly from: NodeId;
   /** The total size of the snapshot's files. */

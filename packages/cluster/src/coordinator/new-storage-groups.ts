@@ -1,12 +1,17 @@
-import { hasCode, isPrefixPath, type RequestId, RingtideError, requireShortPath, splitPath } from "@ringtide/common";
+import {
+  databaseAround,
+  hasCode,
+  isPrefixPath,
+  type RequestId,
+  RingtideError,
+  requireShortPath,
+  splitPath,
+} from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import type { Coordinator } from "./coordinator.ts";
-
-/** Depth of the storage group that an insert creates: `root.a` for `root.a.b.c`. */
-const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
@@ -40,7 +45,7 @@ export class NewStorageGroups {
    */
   async createFor(device: string, expiresSeries = false): Promise<void> {
     const { metaState } = this.#parts;
-    const path = autoPathOf(device);
+    const path = databaseAround(device);
     let attempt = this.#creating.get(path);
     if (attempt === undefined) {
       attempt = this.#tryToCreate(path, expiresSeries).finally(() => this.#creating.delete(path));
@@ -53,7 +58,7 @@ export class NewStorageGroups {
 
   /** Like `createFor`, but refuses only after catching up: another node may just have created their storage groups. */
   async createForAll(devices: readonly string[]): Promise<void> {
-    const paths = new Set(devices.map(autoPathOf));
+    const paths = new Set(devices.map(databaseAround));
     if (paths.values().some((path) => this.#refusalFor(path) !== undefined))
       await this.#parts.coordinator.catchUpMetaForWrite();
     await Promise.all(devices.map((device) => this.createFor(device)));
@@ -79,9 +84,9 @@ export class NewStorageGroups {
         "STORAGE_GROUP_NOT_FOUND",
         `${device} is not in any database, and enable_auto_create_schema is off`,
       );
-    if (splitPath(device).length < AUTO_LEVEL)
+    if (splitPath(device).length < 2)
       return new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
-    const path = autoPathOf(device);
+    const path = databaseAround(device);
     const below = metaState.storageGroupsNear(path).find((name) => name !== path && isPrefixPath(path, name));
     if (below === undefined) return undefined;
     return new RingtideError(
@@ -89,8 +94,4 @@ export class NewStorageGroups {
       `${device} is not in any database, and ${path} cannot become one because ${below} is below it: create a database for the device`,
     );
   }
-}
-
-function autoPathOf(device: string): string {
-  return splitPath(device).slice(0, AUTO_LEVEL).join(".");
 }

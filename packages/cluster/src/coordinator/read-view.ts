@@ -101,9 +101,9 @@ export class ReadView {
   }
 
   databases(name: string | undefined): readonly PolicyDatabase[] {
-    const { policies } = this.#parts.metaState;
+    const { databases } = this.#parts.metaState;
     const { visible } = this.#how;
-    const all = name === undefined ? policies.list() : [policies.find(name)].filter((one) => one !== undefined);
+    const all = name === undefined ? databases.list() : [databases.find(name)].filter((one) => one !== undefined);
     return visible === undefined ? all : all.flatMap((database) => visiblePartOf(database, visible) ?? []);
   }
 

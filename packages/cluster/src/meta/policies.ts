@@ -20,7 +20,7 @@ import { FLAG, ofKind, POSITIVE, textUpTo } from "../base/command-schema.ts";
 import type { DatabaseRecord } from "../base/deletion-record.ts";
 
 /** The shard duration of a new database in InfluxDB. */
-const DEFAULT_SHARD_DURATION_MS = 7 * 24 * 3_600_000;
+export const DEFAULT_SHARD_DURATION_MS = 7 * 24 * 3_600_000;
 const MAX_FORMER_DEFAULTS = 16;
 const MAX_SOURCE_LENGTH = 4096;
 

@@ -17,6 +17,7 @@ import { type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
+import type { SavedContact } from "../base/status.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
 import type { StoredHistory } from "./alert-history.ts";
@@ -42,6 +43,7 @@ import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
 import type { Policies } from "./policies.ts";
 import { Requests } from "./requests.ts";
+import { SiteDatabases } from "./site-databases.ts";
 import { type SourcePlan, Sources } from "./sources.ts";
 import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
 import { type Subscription, Subscriptions } from "./subscriptions.ts";
@@ -104,6 +106,8 @@ interface Snapshot {
 /** The meta state, which the meta group replicates to all nodes. */
 export class MetaState {
   readonly formation: FormationRecord;
+  /** The databases that InfluxQL reads: `policies`, and those of the sites. */
+  readonly databases: SiteDatabases;
   readonly #parts: ReturnType<typeof makeParts>;
   #appliedIndex = 0;
   #groupState: Uint8Array = new Uint8Array(0);
@@ -111,6 +115,7 @@ export class MetaState {
   constructor(formation: FormationRecord, snapshot: Uint8Array | undefined) {
     this.formation = formation;
     this.#parts = makeParts(formation);
+    this.databases = new SiteDatabases(this.#parts.storageGroups, this.#parts.sources, () => supports(this, "sites"));
     if (snapshot !== undefined) this.restore(snapshot);
   }
 
@@ -140,6 +145,16 @@ export class MetaState {
   /** The clusters that sync their rows to this one, by the id of their feed. */
   get sources(): ReadonlyMap<number, SourcePlan> {
     return this.#parts.sources.byFeed;
+  }
+
+  /** The last contacts of the sources, by the id of their feed. */
+  get sourceContacts(): ReadonlyMap<number, SavedContact> {
+    return this.#parts.sources.contacts;
+  }
+
+  /** Where sources store their rows, and the default retention policies of those that are sites. */
+  get sourcePaths(): Pick<Sources, "targetPaths" | "defaultsOf"> {
+    return this.#parts.sources;
   }
 
   /** The current and the ended export tasks. */

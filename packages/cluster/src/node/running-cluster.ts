@@ -48,6 +48,7 @@ import { Expiry } from "../tasks/expiry.ts";
 import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
+import { SourceContactsTask } from "../tasks/source-contacts-task.ts";
 import { versionTasks } from "../tasks/version-task.ts";
 import type { Transport } from "../transport/transport.ts";
 import { trashForArchive } from "../undo/archived-trash.ts";
@@ -332,6 +333,7 @@ export class RunningCluster implements ClusterApi {
       path: `${start.options.dataDirectory}/doubts.json`,
     });
     const cluster: RunningCluster = new RunningCluster(start, services, meta, suspects);
+    cluster.whileRunning(new SourceContactsTask(start.options.ports, cluster));
     await cluster.trash.start();
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();

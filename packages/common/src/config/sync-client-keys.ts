@@ -80,7 +80,7 @@ export const SYNC_CLIENT_KEYS = {
     help: "Compression of messages. Rows are already compressed, so gzip costs CPU time and saves little.",
   }),
   target_path: text("root", "a path", isPath, {
-    help: "Path under which the target stores the rows: with root.f7, root.a.b becomes root.f7.a.b.",
+    help: "Path under which the target stores the rows: with root.site:f7, root.a.b becomes root.site:f7.a.b.",
   }),
   sync_deletes: special("true", "boolean", "true, false or all", readDeletes, {
     help: "What a deletion removes from the target. true: the rows that were visible on the source. all: its entire time range. false: nothing.",

@@ -65,6 +65,11 @@ const SOURCE_COLUMNS: readonly TableColumn<SourceReport>[] = [
   { title: "Stored below", cell: ({ targetPath }) => <code class="text">{targetPath}</code> },
   { title: "Receiving", kind: "number", cell: ({ bytesPerSecond }) => `${bytesText(bytesPerSecond)}/s` },
   { title: "Last contact", kind: "number", cell: ({ secondsSilent }) => contactText(secondsSilent) },
+  {
+    title: "Lag",
+    kind: "number",
+    cell: ({ secondsBehind }) => (secondsBehind === undefined ? "unknown" : lagText(secondsBehind)),
+  },
 ];
 
 export function Sync({ report: { copies, sources, troubles } }: { readonly report: SyncReport }): JSX.Element {
@@ -87,7 +92,7 @@ export function Sync({ report: { copies, sources, troubles } }: { readonly repor
       {copies.length + sources.length + troubles.length === 0 && (
         <>
           <p class="muted">None. To send all rows to a central cluster, run this next to each node:</p>
-          <Code text="sbin/start-sync-client.sh --server_ip CENTRAL_HOST --target_path root.site1" />
+          <Code text="sbin/start-sync-client.sh --server_ip CENTRAL_HOST --target_path root.site:s01" />
         </>
       )}
     </Card>

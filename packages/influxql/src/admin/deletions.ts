@@ -1,11 +1,22 @@
 /* DELETE, DROP SERIES, DROP MEASUREMENT and DROP DATABASE. Each covers all retention policies of its database. */
 
-import { databasePath, listedName, MAX_PATH_LENGTH, policyOfPath, RingtideError, splitPath } from "@ringtide/common";
+import {
+  databaseAround,
+  databasePath,
+  lastNodeOf,
+  listedName,
+  MAX_PATH_LENGTH,
+  policyOfPath,
+  RingtideError,
+  withoutSite,
+} from "@ringtide/common";
 import { closestName, type Note, nodesListedAs, noteText } from "@ringtide/query";
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
+import { refuseMerged } from "../names/databases.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "../names/summary.ts";
+import { dropStatement, refuseForSites } from "../policies/sites.ts";
 import { conditionOf } from "../select/condition.ts";
 import { exactRange, hasTimeBesideOr, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
@@ -18,6 +29,7 @@ export async function dropDatabase(
 ): Promise<void> {
   const { principal, node } = context.caller;
   await node.cluster.coordinator.catchUpMetaForWrite();
+  refuseForSites({ database: name }, dropStatement, context);
   const database = node.cluster.metaState.policies.find(name);
   const paths = database?.policies.flatMap(({ storageGroups }) => storageGroups.map((text) => ({ text, place }))) ?? [];
   if (database === undefined)
@@ -103,8 +115,20 @@ async function policyPaths({
   text,
 }: StatementContext): Promise<readonly string[]> {
   await node.cluster.coordinator.catchUpMetaForWrite();
-  const found = node.cluster.metaState.policies.find(database);
-  if (found !== undefined) return found.policies.flatMap(({ paths }) => paths);
+  const found = node.cluster.metaState.databases.find(database);
+  const paths = found?.policies.flatMap((policy) => policy.paths) ?? [];
+  refuseMerged(
+    paths.filter((path) => node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }])),
+    found?.mergedPaths,
+  );
+  const isAccessible = (path: string): boolean =>
+    node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]) ||
+    node.sessions.may(principal, [{ privilege: "READ_TIMESERIES", path }]);
+  // Like a query, a deletion covers only the sites that exist for the user.
+  const ofSites = paths.filter((path) => withoutSite(path) !== path);
+  if (ofSites.some(isAccessible)) return paths.filter(isAccessible);
+  const own = paths.filter((path) => withoutSite(path) === path);
+  if (found !== undefined) return own.length > 0 ? own : paths;
   await node.sessions.require(principal, [{ privilege: "DELETE_TIMESERIES", path: databasePath(database) }], text);
   throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `database not found: ${database}`);
 }
@@ -113,8 +137,8 @@ async function policyPaths({
 function droppedPolicyPaths({ caller: { principal, node }, database }: StatementContext): readonly string[] {
   return node.cluster.metaState.deletions.list
     .flatMap(({ target, isUndone }) => (target.kind === "database" && !isUndone ? [target.path] : []))
-    .filter((path) => policyOfPath(path).database === database)
-    .map((path) => splitPath(path).slice(0, 2).join("."))
+    .filter((path) => policyOfPath(withoutSite(path)).database === database)
+    .map(databaseAround)
     .filter((path) => node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]));
 }
 
@@ -191,7 +215,7 @@ async function measurementsOf(
 
 /** The series directly below a policy form a measurement of its name. The devices below it are in other measurements. */
 function seriesPattern(measurementPath: string): string {
-  return splitPath(measurementPath).length > 2 ? `${measurementPath}.**` : `${measurementPath}.*!`;
+  return measurementPath !== databaseAround(measurementPath) ? `${measurementPath}.**` : `${measurementPath}.*!`;
 }
 
 /** Returns the path that line protocol writes, and the other paths of that name on which the user has a privilege. */
@@ -201,7 +225,7 @@ function patternsOf(
   { caller: { principal, node } }: StatementContext,
 ): readonly string[] {
   const paths = nodesListedAs(name).map((one) => `${policy}.${one}`);
-  if (listedName(policy.slice("root.".length)) === name) paths.push(policy);
+  if (listedName(lastNodeOf(policy)) === name) paths.push(policy);
   const isAccessible = (path: string): boolean =>
     node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]) ||
     node.sessions.may(principal, [{ privilege: "READ_TIMESERIES", path }]);

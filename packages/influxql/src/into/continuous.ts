@@ -3,7 +3,7 @@
 import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
 import type { MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
-import { listDatabases } from "../names/databases.ts";
+import { defaultsOf, listDatabases, type PolicyName, policyName } from "../names/databases.ts";
 import { testsTime } from "../select/time-range.ts";
 import { textTable } from "../show/tables.ts";
 import { continuousQueryText, identifier } from "../syntax/print.ts";
@@ -55,20 +55,34 @@ function* surprisesIn(
 
 /** Names the database and policy everywhere, so that a later change of the default policy does not affect the query. */
 function qualified({ database, body }: StatementOf<"createContinuousQuery">, context: StatementContext): SelectInto {
-  const { policies } = context.caller.node.cluster.metaState;
-  existingDatabase(database, policies);
+  const { policies, databases } = context.caller.node.cluster.metaState;
+  existingDatabase(database, databases);
   // InfluxDB prefers the request's database to the one after ON.
   const request = { database: context.database || database, policy: context.policy };
-  const complete = <Name extends MeasurementSource | Target>(written: Name): Name => {
-    const name = policyOf(written, request, policies);
-    if (hasPolicy(name, policies)) return { ...written, ...name };
+  const complete = <Name extends MeasurementSource | Target>(written: Name, isSource: boolean): Name => {
+    const given = policyName(written.database || request.database, written.policy || request.policy);
+    const hasSites = isSource && databases.hasSites(given.database);
+    const name = hasSites ? commonPolicy(given, context) : policyOf(written, request, policies);
+    if (hasPolicy(name, hasSites ? databases : policies)) return { ...written, ...name };
     throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${name.database}.${name.policy}`);
   };
   const completeAll = (select: Select): Select => ({
     ...select,
-    sources: select.sources.map((source) => (source.kind === "select" ? completeAll(source) : complete(source))),
+    sources: select.sources.map((source) => (source.kind === "select" ? completeAll(source) : complete(source, true))),
   });
-  return { ...body, target: complete(body.target), select: completeAll(body.select) };
+  return { ...body, target: complete(body.target, false), select: completeAll(body.select) };
+}
+
+/** Completes the name with the default policy that all sites have. Throws if they differ. */
+function commonPolicy(name: PolicyName, { caller }: StatementContext): PolicyName {
+  if (name.policy !== "") return name;
+  const database = existingDatabase(name.database, caller.node.cluster.metaState.databases);
+  const [policy = database.defaultPolicy, other] = new Set(defaultsOf(database).map((one) => one.policy));
+  if (other === undefined) return { ...name, policy };
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `the sites of ${name.database} have different default retention policies: name each in FROM, such as ${policy} and ${other}`,
+  );
 }
 
 export async function dropContinuousQuery(

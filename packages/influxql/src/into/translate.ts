@@ -14,6 +14,7 @@ import { cast, column, isNumeric, typeIn } from "../select/values.ts";
 import { integerSources, mayRound } from "./integers.ts";
 
 type Policies = ClusterApi["metaState"]["policies"];
+type Databases = Pick<Policies, "find">;
 
 /** Completes a source or a target with the request's database and policy, or else with the default policy. */
 export function policyOf(
@@ -25,14 +26,14 @@ export function policyOf(
   return { database, policy: policy || policies.defaultOf(database) };
 }
 
-export function existingDatabase(database: string, policies: Policies): PolicyDatabase {
+export function existingDatabase(database: string, policies: Databases): PolicyDatabase {
   const found = policies.find(database);
   if (found === undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `database not found: ${database}`);
   return found;
 }
 
 /** Throws if the database does not exist. */
-export function hasPolicy({ database, policy }: PolicyName, policies: Policies): boolean {
+export function hasPolicy({ database, policy }: PolicyName, policies: Databases): boolean {
   return existingDatabase(database, policies).policies.some(({ name }) => name === policy);
 }
 

@@ -1,7 +1,7 @@
 /* Gives the session package, which schedules continuous queries, the windows and the statements of those in InfluxQL. */
 
 import type { ClusterApi } from "@ringtide/cluster";
-import { assert, type Clock, Pacer, RingtideError } from "@ringtide/common";
+import { ANY_SITE, assert, type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { later } from "@ringtide/query";
 import type { TranslatedQuery, TranslatedRun, Translator } from "@ringtide/session";
 import type { SelectIntoStatement } from "@ringtide/sql";
@@ -55,6 +55,10 @@ export function influxqlTranslator(cluster: ClusterApi, clock: Clock): Translato
       every: later(every / tick, 1n),
       span: later(resampleFor, later(every, length)) / tick,
       sources: measurementsIn(body.select).map(storedPath),
+      siteSources: () =>
+        measurementsIn(body.select)
+          .filter(({ database = "" }) => cluster.metaState.databases.hasSites(database))
+          .map((source) => ANY_SITE + storedPath(source).slice("root".length)),
       targets: [storedPath(body.target)],
       statementsOf: (run) => statementsOf(body, run),
     };

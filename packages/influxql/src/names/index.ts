@@ -4,7 +4,7 @@ import { DEVICE_TAG } from "@ringtide/sql";
 import type { MeasurementSource, Pattern } from "../ast.ts";
 import type { Context, Measurement, Names } from "../context.ts";
 import { matcherOf } from "../syntax/patterns.ts";
-import { type PolicyName, pathsOf, policyName } from "./databases.ts";
+import { type PolicyName, type PolicyScope, pathsOf, policyName, refuseMergedMeasurement } from "./databases.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "./summary.ts";
 
 /** Returns the key that stands for an InfluxQL tag in a query. */
@@ -16,7 +16,7 @@ type NamesScope = Pick<Context, "database" | "policy" | "query">;
 
 interface NamesRequest extends NamesScope {
   readonly user: string;
-  /** The number of changes to users, policies and types that this node knows. No answer is reused after a change. */
+  /** The number of changes to users, policies, sites and types that this node knows. No answer is reused after a change. */
   readonly accessChanges: () => number;
   /** The wall time at which the newest listed deletion began, on any node. */
   readonly lastDeletionMs?: number | undefined;
@@ -33,8 +33,7 @@ const MAX_STATEMENT_BYTES = 128 << 20;
 
 interface Kept {
   readonly askedAtMs: number;
-  /** The paths of the policy. */
-  readonly paths: readonly string[];
+  readonly scope: PolicyScope;
   readonly measurement?: Measurement;
 }
 
@@ -64,7 +63,8 @@ export class NamesCache {
       policy,
       query,
       user: principal.name,
-      accessChanges: () => metaState.access.changes + metaState.policies.changes + metaState.widenings,
+      accessChanges: () =>
+        metaState.access.changes + metaState.policies.changes + metaState.databases.changes + metaState.widenings,
       lastDeletionMs: metaState.deletions.list.at(-1)?.atMs,
     });
   }
@@ -113,18 +113,19 @@ class RequestNames implements Names {
     const { name, policyKey, key } = this.#keysOf(source);
     const askedAtMs = this.#clock.monotonicMs();
     // Listing the databases takes a round trip to the meta leader, so it is repeated only to explain an empty answer.
-    let paths = this.#recent(policyKey)?.paths ?? [];
-    let found = await this.#read(paths, source.name);
+    let scope = this.#recent(policyKey)?.scope ?? { paths: [] };
+    let found = await this.#read(scope.paths, source.name);
     if (found.length === 0) {
-      const before = paths;
-      paths = await pathsOf(query, name);
-      this.#kept.put(policyKey, { askedAtMs, paths }, 2 * paths.join().length);
-      if (paths.join() !== before.join()) found = await this.#read(paths, source.name);
+      const before = scope.paths.join();
+      scope = await pathsOf(query, name);
+      this.#kept.put(policyKey, { askedAtMs, scope }, 2 * scope.paths.join().length);
+      if (scope.paths.join() !== before) found = await this.#read(scope.paths, source.name);
     }
+    for (const { devices } of found) refuseMergedMeasurement(devices, scope.mergedPaths);
     const [measurement] = found;
     if (key !== undefined && measurement === undefined) this.#kept.delete(key);
     else if (key !== undefined && measurement !== undefined)
-      this.#kept.put(key, { askedAtMs, paths, measurement }, bytesOf(measurement));
+      this.#kept.put(key, { askedAtMs, scope, measurement }, bytesOf(measurement));
     return found;
   }
 

@@ -1,4 +1,4 @@
-import { splitPath } from "@ringtide/common";
+import { databaseAround } from "@ringtide/common";
 import { type FieldSeries, fieldsIn, keyOfParts, partsOfKey, type ShapeEntry } from "@ringtide/query";
 import type { SummaryStatement } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
@@ -62,7 +62,7 @@ export class MeasurementReader {
       const path = parts[1] as string;
       if (details?.startsWith('["device"') === true) devices.add(path);
       // The devices below a database are in other measurements.
-      if (splitPath(path).length > 2) devices.add(`${path}.**`);
+      if (path !== databaseAround(path)) devices.add(`${path}.**`);
     }
     return { name, devices: Array.from(devices), ...this.shapeOf(rows) };
   }

@@ -21,6 +21,7 @@ import {
   shardDurationOf,
   valuesOf,
 } from "./options.ts";
+import { refuseForSites, ttlStatement } from "./sites.ts";
 
 /** Creates a database with its default policy, unless it exists. */
 export function createDatabase(statement: CreateDatabase, context: StatementContext): Promise<void> {
@@ -60,6 +61,7 @@ class DatabaseCreation {
     if (!this.#isBasic) {
       requireValidName(this.#name);
       requireValidName(this.#policy);
+      refuseForSites({ database: this.#name, policy: this.#policy }, ttlStatement, this.#context);
     }
     if (splitBucket(this.#name).database !== this.#name) return this.#createStorageGroup();
     await withDatabase(this.#name, this.#context, (database) => this.#attempt(database));

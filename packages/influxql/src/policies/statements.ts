@@ -14,6 +14,7 @@ import {
   shardDurationOf,
   valuesOf,
 } from "./options.ts";
+import { dropStatement, refuseForSites, ttlStatement } from "./sites.ts";
 
 const EXISTS = "retention policy already exists";
 
@@ -79,9 +80,11 @@ export async function dropPolicy(statement: StatementOf<"dropPolicy">, context: 
 async function requireAllowed(
   privilege: "SET_STORAGE_GROUP" | "DELETE_STORAGE_GROUP",
   { database, name }: StatementOf<"createPolicy" | "alterPolicy" | "dropPolicy">,
-  { caller: { principal, node }, text }: StatementContext,
+  context: StatementContext,
 ): Promise<void> {
-  await node.sessions.require(principal, [{ privilege, path: databasePath(database, name) }], text);
+  const { principal, node } = context.caller;
+  await node.sessions.require(principal, [{ privilege, path: databasePath(database, name) }], context.text);
+  refuseForSites({ database, policy: name }, privilege === "SET_STORAGE_GROUP" ? ttlStatement : dropStatement, context);
 }
 
 async function setPolicy(

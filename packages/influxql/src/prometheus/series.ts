@@ -1,4 +1,4 @@
-import { floorDivide, nodesOf, type Precision, TICKS_PER_MS, tagOfNode } from "@ringtide/common";
+import { floorDivide, nodesOf, type Precision, siteOf, TICKS_PER_MS, tagOfNode, withoutSite } from "@ringtide/common";
 import { keyOfParts, type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import { type Column, DataType, isPresent, type TimeVector, timeAt } from "@ringtide/tsfile";
 import { METRIC_LABEL } from "./select.ts";
@@ -86,10 +86,12 @@ export class MetricSeries {
   #seriesOf(set: TagSet): Series {
     const [path = "", device = ""] = valuesOfSet(set);
     const byName = new Map<string, string>();
-    for (const node of nodesOf(path).slice(FIRST_TAG_NODE)) {
+    for (const node of nodesOf(withoutSite(path)).slice(FIRST_TAG_NODE)) {
       const tag = tagOfNode(node);
       if (tag !== undefined && tag[1] !== "") byName.set(tag[0], tag[1]);
     }
+    const site = siteOf(path);
+    if (site !== undefined) byName.set(site.key, site.value);
     // As in InfluxQL, this tells devices apart whose paths have other nodes than tags.
     if (device !== "") byName.set("device", device);
     byName.set(METRIC_LABEL, this.#metric);

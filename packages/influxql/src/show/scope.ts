@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import type { Expression as Sql } from "@ringtide/sql";
 import type { Expression, KeyChoice, MeasurementSource, Show } from "../ast.ts";
 import type { Context, StatementContext } from "../context.ts";
-import { type PolicyName, pathsOf, policiesOf, policyName } from "../names/databases.ts";
+import { type PolicyName, pathsOf, policiesOf, policyName, requirePolicy } from "../names/databases.ts";
 import { type Asked, byMeasurement, MeasurementReader, type SummaryRow, summaryRows } from "../names/summary.ts";
 import { nameTestsIn, passesNameTest, withMeasurement } from "../select/measurement-name.ts";
 import { splitWhere, ticksIn } from "../select/time-range.ts";
@@ -130,8 +130,8 @@ async function coveredPaths(
   { query }: Context,
 ): Promise<readonly string[]> {
   if (what === "field keys" || cardinality !== undefined || (what === "series" && hasRange))
-    return await pathsOf(query, { ...name, policy });
-  if (what === "series") await pathsOf(query, { ...name, policy });
+    return (await pathsOf(query, { ...name, policy })).paths;
+  if (what === "series") await requirePolicy(query, { ...name, policy });
   return (await policiesOf(query, name)).map(({ path }) => path);
 }
 

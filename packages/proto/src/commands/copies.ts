@@ -75,6 +75,8 @@ export const COPY_COMMAND = v.variant("do", [
     supportsArchives: LENIENT_FLAG,
     keepsExpiredRows: LENIENT_FLAG,
   }),
+  /** Returns `secondsBehind` of the feed's `CopyReport`, unless a group does not know it. */
+  v.object({ do: v.literal("lag"), feed: POSITIVE_INTEGER }),
   /** Releases the hard links. Returns `Changed`. */
   v.object({ do: v.literal("unlink"), group: POSITIVE_INTEGER, centre: TEXT }),
 ]);

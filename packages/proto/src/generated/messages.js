@@ -7464,6 +7464,8 @@ export const ringtide = $root.ringtide = (() => {
             SyncGreeting.prototype.version = "";
             SyncGreeting.prototype.centreUuid = "";
             SyncGreeting.prototype.defaultPolicies = $util.emptyArray;
+            SyncGreeting.prototype.periodMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            SyncGreeting.prototype.lag = null;
 
             SyncGreeting.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -7499,6 +7501,10 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.defaultPolicies != null && message.defaultPolicies.length)
                     for (let i = 0; i < message.defaultPolicies.length; ++i)
                         writer.uint32(98).string(message.defaultPolicies[i]);
+                if (message.periodMs != null && $Object.hasOwnProperty.call(message, "periodMs") && (typeof message.periodMs === "object" ? message.periodMs.low || message.periodMs.high : message.periodMs !== 0))
+                    writer.uint32(104).uint64(message.periodMs);
+                if (message.lag != null && $Object.hasOwnProperty.call(message, "lag"))
+                    $root.ringtide.v1.SyncLag.encode(message.lag, writer.uint32(114).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -7637,6 +7643,21 @@ export const ringtide = $root.ringtide = (() => {
                             message.defaultPolicies.push(reader.stringVerify());
                             continue;
                         }
+                    case 13: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.periodMs = value;
+                            else
+                                delete message.periodMs;
+                            continue;
+                        }
+                    case 14: {
+                            if (wireType !== 2)
+                                break;
+                            message.lag = $root.ringtide.v1.SyncLag.decode(reader, reader.size(), $undefined, _depth + 1, message.lag);
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -7655,6 +7676,88 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             return SyncGreeting;
+        })();
+
+        v1.SyncLag = (function() {
+
+            const SyncLag = function (properties) {
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            SyncLag.prototype.ms = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+            SyncLag.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.ms != null && $Object.hasOwnProperty.call(message, "ms") && (typeof message.ms === "object" ? message.ms.low || message.ms.high : message.ms !== 0))
+                    writer.uint32(8).uint64(message.ms);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            SyncLag.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message, value;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.SyncLag();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.ms = value;
+                            else
+                                delete message.ms;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return SyncLag;
         })();
 
         v1.SyncWelcome = (function() {

@@ -698,10 +698,20 @@ export interface SyncGreeting {
   readonly version: string;
   /** The cluster that the feed belongs to, or "" for any. Another cluster responds as if `feed` were 0. */
   readonly centreUuid: string;
-  /** The paths of the default retention policies of the databases that are sent. Only with the target path "root". */
+  /** The paths of the default retention policies of the databases that are sent. Only with the target path "root", or that of a site, such as "root.site:s07". */
   readonly defaultPolicies: readonly string[];
+  /** The interval of the client's rounds. 0 for clients of 0.6.0. */
+  readonly periodMs: number;
+  /** Set in the greeting that ends a round, if all groups of the source know it. */
+  readonly lag: SyncLag | null;
 }
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
+
+/** The time since the target last had all rows of the source. */
+export interface SyncLag {
+  readonly ms: number;
+}
+export const SyncLag: MessageType<SyncLag> = messageType("SyncLag", ringtide.v1["SyncLag"] as never);
 
 export interface SyncWelcome {
   /** The version chosen from the client's range. A node of 0.6.0 names a lower one while its cluster version is below 6. */

@@ -1,4 +1,4 @@
-import { listedName, MAX_PATH_LENGTH, PathPattern, splitPath } from "@ringtide/common";
+import { lastNodeOf, listedName, MAX_PATH_LENGTH, PathPattern } from "@ringtide/common";
 import type { SummaryStatement } from "@ringtide/sql";
 import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
@@ -83,7 +83,7 @@ function patternsOf({ databases, measurements }: SummaryStatement): readonly str
   const nodes = Array.from(new Set(measurements)).flatMap(nodesListedAs);
   return databases.flatMap((path) => [
     ...nodes.map((node) => `${path}.${node}.**`),
-    ...(measurements.includes(listedName(splitPath(path)[1] ?? "")) ? [`${path}.*!`] : []),
+    ...(measurements.includes(listedName(lastNodeOf(path))) ? [`${path}.*!`] : []),
   ]);
 }
 

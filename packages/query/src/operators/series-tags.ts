@@ -1,11 +1,12 @@
-import { endOfNode, nameOfNode, nodesOf, tagOfNode } from "@ringtide/common";
+import { endOfNode, nameOfNode, nodesOf, siteOf, tagOfNode, withoutSite } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
 import { levelOfDevice } from "./aggregate-columns.ts";
 
 /*
  * The tags of a series are those that it stores, and the nodes `key:value` of its device's path. A stored tag hides one
- * in the path, and a later node hides an earlier one.
+ * in the path, and a later node hides an earlier one. But nothing hides the tag of a site, so that no site can pose as
+ * another.
  */
 
 /** A series, or with `tags` undefined a device. */
@@ -22,7 +23,9 @@ export function tagOf(tagged: Tagged, key: string): string | undefined {
   const { device, tags } = tagged;
   if (key === PATH_TAG) return device;
   if (key.startsWith(LEVEL_TAG)) return levelOfDevice(device, key.slice(LEVEL_TAG.length).split(",").map(Number));
-  if (key === DEVICE_TAG) return tagOf(tagged, "device") ?? (isInTree(device) ? device : undefined);
+  if (key === DEVICE_TAG) return tagOf(tagged, "device") ?? pathInTree(withoutSite(device));
+  const site = key.endsWith("site") ? siteOf(device) : undefined;
+  if (site?.key === key) return site.value;
   const stored = tags?.get(key);
   if (stored !== undefined || !device.includes(":")) return stored;
   if (!PLAIN_KEY.test(key)) return tagsOf({ device }).get(key);
@@ -46,10 +49,11 @@ function beginsNode(path: string, start: number): boolean {
   return quotes % 2 === 0;
 }
 
-/** True unless the path is a database and a measurement followed only by tags, as line protocol writes it. */
-function isInTree(device: string): boolean {
+/** Returns the path, unless it is a database and a measurement followed only by tags, as line protocol writes it. */
+function pathInTree(device: string): string | undefined {
   const nodes = nodesOf(device);
-  return nodes.length < 3 || nodes.some((node, at) => at >= 3 && tagOfNode(node) === undefined);
+  const isInTree = nodes.length < 3 || nodes.some((node, at) => at >= 3 && tagOfNode(node) === undefined);
+  return isInTree ? device : undefined;
 }
 
 /** The value that a series stores for a key of `tagOf`. */
@@ -64,7 +68,8 @@ export function tagsOf({ device, tags }: Tagged): Map<string, string> {
     if (tag !== undefined) all.set(tag[0], tag[1]);
   }
   for (const [key, value] of tags ?? []) all.set(key, value);
-  return all;
+  const site = siteOf(device);
+  return site === undefined ? all : all.set(site.key, site.value);
 }
 
 /** Identifies the series that have the same values for these keys: a JSON array, with null for a missing tag. */

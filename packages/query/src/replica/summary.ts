@@ -1,6 +1,7 @@
 /* Lists measurements, tags and fields: the summaries of InfluxQL, SHOW MEASUREMENT COLUMNS, and SHOW TAG. */
 
 import {
+  databaseAround,
   endOfNode,
   findPrefix,
   listedName,
@@ -8,7 +9,9 @@ import {
   PathPattern,
   parentOf,
   policyOfPath,
+  startOfDatabase,
   tagOfNode,
+  withoutSite,
 } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
@@ -68,7 +71,7 @@ async function listingOf(context: ReplicaContext, pattern: string, summary: Summ
     budget.reserve(cached.bytes, ADVICE);
     return cached;
   }
-  const isOneMeasurement = exactPrefix.length > 2 && canUseIndex;
+  const isOneMeasurement = path !== "root" && path !== databaseAround(path) && canUseIndex;
   const indexed =
     summary.of === "tag values" && isOneMeasurement ? await indexedLists(context, path, summary) : undefined;
   if (indexed !== undefined) return indexed;
@@ -133,7 +136,7 @@ interface Row {
   readonly details: string;
 }
 
-/** Entries by key. The first node below root is the database, and the second the measurement. */
+/** Entries by key. The first node below root, or below a site, is the database, and the second the measurement. */
 abstract class Listing<Entry = unknown> implements Derived {
   bytes = 0;
   protected readonly entries = new Map<string, Entry>();
@@ -148,10 +151,11 @@ abstract class Listing<Entry = unknown> implements Derived {
   /** A device directly below root is in a measurement of its own name. */
   protected measurementOf(device: string): { readonly path: string; readonly name: string } {
     const { path } = this.#measurement;
-    const databaseEnd = endOfNode(device, "root.".length);
+    const databaseStart = startOfDatabase(device);
+    const databaseEnd = endOfNode(device, databaseStart);
     const end = databaseEnd === device.length ? databaseEnd : endOfNode(device, databaseEnd + 1);
     if (end !== path.length || !device.startsWith(path)) {
-      const node = device.slice(end === databaseEnd ? "root.".length : databaseEnd + 1, end);
+      const node = device.slice(end === databaseEnd ? databaseStart : databaseEnd + 1, end);
       this.#measurement = { path: device.slice(0, end), name: listedName(node) };
     }
     return this.#measurement;
@@ -343,9 +347,9 @@ class Columns extends Listing<Set<ColumnEntry>> {
       last = { outline: outlineOf(device), series: series.slice(), entries: columnEntries(device, series) };
       this.#last = last;
     }
-    const policyPath = device.slice(0, endOfNode(device, "root.".length));
+    const policyPath = databaseAround(device);
     if (policyPath !== this.#policy.path) {
-      const { database, policy } = policyOfPath(policyPath);
+      const { database, policy } = policyOfPath(withoutSite(policyPath));
       this.#policy = { path: policyPath, key: keyOfParts([database, policy]) };
     }
     this.#put(this.#policy.key, device === policyPath ? device : `${policyPath}.**`, last.entries);

@@ -8,6 +8,7 @@ import { ConnectionMetrics } from "./connection-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { HealthMetrics } from "./health-metrics.ts";
+import { SourceMetrics } from "./source-metrics.ts";
 import { SubscriptionMetrics } from "./subscription-metrics.ts";
 
 interface ServingMetricsParts {
@@ -191,6 +192,7 @@ export class NodeMetrics {
         readonly disks: DiskMetrics;
         readonly connections: ConnectionMetrics;
         readonly copies: CopyMetrics;
+        readonly sources: SourceMetrics;
         readonly backups: BackupMetrics;
         readonly alerts: AlertMetrics;
         readonly subscriptions: SubscriptionMetrics;
@@ -239,6 +241,7 @@ export class NodeMetrics {
         disks: new DiskMetrics(metrics),
         connections: new ConnectionMetrics(metrics),
         copies: new CopyMetrics(metrics),
+        sources: new SourceMetrics(metrics),
         backups: new BackupMetrics(metrics),
         alerts: new AlertMetrics(metrics),
         subscriptions: new SubscriptionMetrics(metrics),
@@ -250,6 +253,7 @@ export class NodeMetrics {
       this.#ofCluster.disks.read(status);
       this.#ofCluster.connections.read(status, clock.wallMs());
       this.#ofCluster.copies.read(readiness.serving.cluster);
+      this.#ofCluster.sources.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
       this.#ofCluster.alerts.read(readiness.serving);
       this.#ofCluster.subscriptions.read(readiness.serving);

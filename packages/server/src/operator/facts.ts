@@ -6,6 +6,7 @@ import {
   type ReplicaStatus,
   type RunningCluster,
   replicaIn,
+  type SavedContact,
   type SourcePlan,
 } from "@ringtide/cluster";
 import {
@@ -48,6 +49,7 @@ export interface ClusterFacts extends PlannedCluster {
   readonly copies: readonly ChangeFeed[];
   /** The source clusters that sync their rows to this one. */
   readonly sources: readonly SourcePlan[];
+  readonly sourceContacts?: ReadonlyMap<number, SavedContact>;
   readonly exports: readonly ExportTask[];
   readonly pausedArchives?: readonly DeletedExport[];
   /** The change feeds of exports. They are not included in `copies`. */
@@ -131,6 +133,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
       cluster.metaState.storageGroupOf(path) === undefined ? undefined : cluster.metaState.expiresSeries(path),
     nowMs: cluster.time.nowMs,
     sources: Array.from(sources.values()),
+    sourceContacts: cluster.metaState.sourceContacts,
     precision: cluster.record.precision,
   };
 }

@@ -1,5 +1,5 @@
-import { type FeedStatus, type RunningCluster, replicaIn } from "@ringtide/cluster";
-import { groupName, RingtideError } from "@ringtide/common";
+import { type FeedStatus, type RunningCluster, replicaIn, secondsSince } from "@ringtide/cluster";
+import { groupName, RingtideError, supports } from "@ringtide/common";
 import type {
   AcknowledgedSync,
   Changed,
@@ -17,7 +17,10 @@ import { type ClusterFacts, collectFacts, leaderOf } from "./facts.ts";
 /** An active sync client reports its progress to the groups more often than this. */
 const BUSY_SECONDS = 60;
 
-export type SyncFacts = Pick<ClusterFacts, "statuses" | "groups" | "copies" | "sources" | "precision">;
+export type SyncFacts = Pick<
+  ClusterFacts,
+  "statuses" | "groups" | "copies" | "sources" | "sourceContacts" | "nowMs" | "precision"
+>;
 
 export function syncReport(facts: SyncFacts): SyncReport {
   const troubles = Array.from(facts.statuses).flatMap(([node, status]) =>
@@ -89,16 +92,20 @@ function ascending(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function sourceReports({ sources, statuses }: SyncFacts): readonly SourceReport[] {
+function sourceReports({ sources, statuses, sourceContacts, nowMs }: SyncFacts): readonly SourceReport[] {
   const contacts = Map.groupBy(
     Array.from(statuses.values()).flatMap((status) => status?.sources ?? []),
     ({ feed }) => feed,
   );
   return sources.map(({ feed, clusterName, clusterUuid, targetPath }) => {
     const heard = contacts.get(feed);
+    const saved = sourceContacts?.get(feed);
+    const silences = heard?.map(({ silentMs }) => silentMs / 1000) ?? [];
+    if (saved !== undefined) silences.push(secondsSince(saved.atMs, nowMs));
     return {
       ...{ id: String(feed), clusterName, clusterUuid, targetPath },
-      ...(heard !== undefined && { secondsSilent: Math.min(...heard.map(({ silentMs }) => silentMs)) / 1000 }),
+      ...(silences.length > 0 && { secondsSilent: Math.min(...silences) }),
+      ...(saved?.completeMs !== undefined && { secondsBehind: secondsSince(saved.completeMs, nowMs) }),
       bytesPerSecond: heard?.reduce((sum, { bytesPerSecond }) => sum + bytesPerSecond, 0) ?? 0,
     };
   });
@@ -147,21 +154,29 @@ function copyNamed(feeds: readonly ChangeFeed[], given: string): ChangeFeed {
   );
 }
 
-/** Drops a sync target of this cluster, or forgets a source cluster that syncs to it. */
+/** Drops a sync target of this cluster, or forgets a source cluster that syncs to it, or the path of a forgotten one. */
 export async function forgetSync({ coordinator, metaState }: RunningCluster, given: string): Promise<ForgottenSync> {
   await coordinator.catchUpMetaForWrite();
+  const isInUse = metaState.sources.values().some(({ targetPath }) => targetPath === given);
+  if (!isInUse && metaState.sourcePaths.targetPaths.includes(given)) {
+    await coordinator.writeMeta(undefined, { kind: "forgetTargetPath", path: given });
+    return { was: "source", name: given };
+  }
   const copies = metaState.feeds.filter(isOfSync).map(({ id, name }) => ({ was: "copy", id, name }) as const);
   const sources = Array.from(
     metaState.sources.values(),
     ({ feed, clusterName }) => ({ was: "source", id: feed, name: clusterName }) as const,
   );
+  const pathOf = (feed: number): string | undefined => metaState.sources.get(feed)?.targetPath;
   const { was, id, name } = only(
-    [...copies, ...sources].filter((one) => given === one.name || given === String(one.id)),
+    [...copies, ...sources].filter((one) => [one.name, String(one.id), pathOf(one.id)].includes(given)),
     given,
   );
+  const path = pathOf(id) ?? "root";
+  const leavesRows = path !== "root" && metaState.storageGroupsNear(path).length > 0 && supports(metaState, "sites");
   await coordinator.writeMeta(
     undefined,
-    was === "copy" ? { kind: "dropFeed", name } : { kind: "forgetSource", feed: id },
+    was === "copy" ? { kind: "dropFeed", name } : { kind: leavesRows ? "retireSource" : "forgetSource", feed: id },
   );
   return { was, name };
 }

@@ -7,6 +7,7 @@ import {
   requireWritable,
 } from "@ringtide/cluster";
 import {
+  ANY_SITE,
   assert,
   hasCode,
   listed,
@@ -28,6 +29,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { versionedDefinition } from "../stored-texts.ts";
+import type { TranslatedQuery } from "../translator.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
@@ -146,10 +148,14 @@ export class ContinuousQueries {
     const definition = definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     assert(definition.translated !== undefined, "a query with a database is InfluxQL");
-    const { sources, targets } = definition.translated;
+    const { targets } = definition.translated;
     await guard.require(
       principal,
-      [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...lists(sources), ...on("INSERT_TIMESERIES", targets)],
+      [
+        { privilege: "CREATE_CONTINUOUS_QUERY" },
+        ...lists(sourcesToRead(definition.translated)),
+        ...on("INSERT_TIMESERIES", targets),
+      ],
       sql,
     );
     try {
@@ -318,7 +324,7 @@ export class ContinuousQueries {
     const needs =
       definition.translated === undefined
         ? needsToCopy(definition.statement.body)
-        : [...lists(definition.translated.sources), ...on("INSERT_TIMESERIES", definition.translated.targets)];
+        : [...lists(sourcesToRead(definition.translated)), ...on("INSERT_TIMESERIES", definition.translated.targets)];
     return { needs, reads: textsOf(definition.reads), writes: textsOf(definition.writes) };
   }
 
@@ -356,4 +362,10 @@ export function requireLength(sql: string, what = "continuous query"): void {
       "SQL_SEMANTIC",
       `the ${what} has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
     );
+}
+
+/** Where sites have the database, a user may have privileges only on them, and each run checks those. */
+function sourcesToRead(translated: TranslatedQuery): readonly string[] {
+  const ofSites = new Set(translated.siteSources().map((pattern) => `root${pattern.slice(ANY_SITE.length)}`));
+  return translated.sources.map((path) => (ofSites.has(path) ? "root" : path));
 }

@@ -1,5 +1,5 @@
 import type { ContinuousDefinition, ContinuousProgress } from "@ringtide/cluster";
-import { asRingtideError, assert, type Precision, type RingtideError, splitPath } from "@ringtide/common";
+import { asRingtideError, assert, PathPattern, type Precision, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import type { Duration } from "@ringtide/sql";
 import {
@@ -96,6 +96,7 @@ export class Definitions {
     const { windows, every, span, sources, targets } = translated;
     const options = { precision: this.#options.precision, zone: windows.zone };
     const duration = (ticks: bigint): Duration => ({ months: 0, ticks });
+    const ownReads = sources.flatMap(seriesBelow);
     return {
       translated,
       timing: {
@@ -109,7 +110,10 @@ export class Definitions {
       schedule: new ResampleSchedule(translated, BigInt(created), options.precision),
       grid: new ClockGrid(windows, options),
       dialect: DIALECTS.ringtide,
-      reads: sources.flatMap(seriesBelow),
+      get reads() {
+        const ofSites = translated.siteSources();
+        return ofSites.length === 0 ? ownReads : [...ownReads, ...ofSites.flatMap(seriesBelow)];
+      },
       writes: targets.flatMap(seriesBelow),
       dependences: [],
       reach: { ...OWN_WINDOWS, repeatsRuns: translated.dependsOnRun },
@@ -144,7 +148,7 @@ export class Definitions {
 }
 
 function seriesBelow(path: string): readonly Pattern[] {
-  const nodes = splitPath(path);
+  const { nodes } = new PathPattern(path);
   return [
     [...nodes, "*"],
     [...nodes, "**", "*"],

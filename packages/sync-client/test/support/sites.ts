@@ -82,11 +82,26 @@ export class Site {
     return this.withSender(to, changes, (sender, signal) => sender.round(signal));
   }
 
+  /** Starts the node's sync client, which runs whenever the world does. Returns a function that kills it. */
+  keepSending(to: Site, changes: Partial<SenderSettings>): () => void {
+    void this.#openSender(to, changes).then((sender) => sender.run(new AbortController().signal));
+    return () => this.cluster.node(0).machine.killBeside();
+  }
+
   async withSender<T>(
     to: Site,
     changes: Partial<SenderSettings>,
     use: (sender: Sender, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
+    const work = async () => use(await this.#openSender(to, changes), new AbortController().signal);
+    try {
+      return await this.cluster.runFor(work(), LIMIT_MS);
+    } finally {
+      this.cluster.node(0).machine.killBeside();
+    }
+  }
+
+  async #openSender(to: Site, changes: Partial<SenderSettings>): Promise<Sender> {
     const node = this.cluster.node(0);
     const process = node.machine.startBeside();
     const warn = (message: string, fields: LogFields = {}) =>
@@ -102,14 +117,7 @@ export class Site {
       ...{ credentials: () => undefined, targetPath: "root", storageGroups: [], sendsDeletions: true },
       ...{ maxBytesPerSecond: 0, maxFailures: 5, periodMs: 60_000, fromStart: false, ...changes },
     };
-    const work = async () => {
-      await writeOwnerFiles(process, node);
-      return use(await Sender.open(ports, settings), new AbortController().signal);
-    };
-    try {
-      return await this.cluster.runFor(work(), LIMIT_MS);
-    } finally {
-      node.machine.killBeside();
-    }
+    await writeOwnerFiles(process, node);
+    return Sender.open(ports, settings);
   }
 }

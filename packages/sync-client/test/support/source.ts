@@ -122,6 +122,8 @@ export class Source {
       case "tell":
         this.trouble = command.code;
         return { changed: true };
+      case "lag":
+        return {};
       case "unlink":
         return { changed: true };
       case "collect":

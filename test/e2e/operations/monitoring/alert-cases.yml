@@ -172,6 +172,34 @@ tests:
           - { labels: '{alertname="RingtideCopyBehind", copy="hq"}', value: 1 }
           - { labels: '{alertname="RingtideCopyLosesRows", copy="new"}', value: 1 }
 
+  - name: sync sources that are silent, behind, never heard, slow by design, or old only to a partitioned node
+    interval: 5m
+    input_series:
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "0+300x30" }
+      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "0+300x30" }
+      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "600x30" }
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "60x30" }
+      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "0+300x30" }
+      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "600x30" }
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="never"}', values: "Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf" }
+      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="never"}', values: "0x30" }
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "0+300x30" }
+      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "0+300x30" }
+      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "86400x30" }
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="fine"}', values: "0+300x30" }
+      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="fine"}', values: "0+300x30" }
+      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "60x30" }
+      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "60x30" }
+      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "600x30" }
+    promql_expr_test:
+      - expr: 'count by (alertname, path) (ALERTS{alertstate="firing"})'
+        eval_time: 2h
+        exp_samples:
+          - { labels: '{alertname="RingtideSourceBehind", path="gone"}', value: 1 }
+          - { labels: '{alertname="RingtideSourceBehind", path="stalled"}', value: 1 }
+          - { labels: '{alertname="RingtideSourceSilent", path="gone"}', value: 1 }
+          - { labels: '{alertname="RingtideSourceSilent", path="never"}', value: 1 }
+
   - name: backups that have stopped, that continue although one node reports an old age, and that are not monitored
     interval: 1m
     input_series:

@@ -63,7 +63,7 @@ const SUBJECTS: Readonly<Record<string, RegExp>> = {
   Replication: /^(?:group|link|member|node|older|replica|site|snapshots|states|tolerable|under)/,
   Storage: /^(?:compaction|damaged|data|disk|engine|expired|oldest|raftlog|repair|scrub)/,
   "Alert rules and backups": /^(?:alert|backup)/,
-  "Sync, export and subscriptions": /^(?:copy|export|subscription)/,
+  "Sync, export and subscriptions": /^(?:copy|source|export|subscription)/,
 };
 
 function subjectOf({ name }: Metric): string {
