@@ -56,7 +56,6 @@ export {
   MAX_PARAMETER_VALUES,
   MAX_STATEMENT_LENGTH,
   mapParameters,
-  type ParameterValues,
   parameterName,
   parametersOfJson,
   SqlValue,

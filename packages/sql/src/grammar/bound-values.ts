@@ -16,7 +16,7 @@ import {
 } from "./tokens.ts";
 
 /** The part of a value that is one token. */
-export interface ValueToken {
+interface ValueToken {
   readonly type: TokenType;
   readonly image: string;
 }

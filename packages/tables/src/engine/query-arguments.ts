@@ -4,7 +4,7 @@ import { fail, SqlState } from "../base/errors.ts";
 import { argumentsOf, call, cast, type Expression, walk } from "../syntax/tree.ts";
 
 /** An argument has the name of its placeholder, or "" for `?`. */
-export type QueryArgument = Expression<"FUNCTION">["arguments"][number];
+type QueryArgument = Expression<"FUNCTION">["arguments"][number];
 
 type Evaluate = (expressions: Expression[]) => Promise<(string | null)[]>;
 
