@@ -5,6 +5,7 @@ import { CORRECTED_MEANINGS } from "./corrected-meanings.ts";
 import { LATE_ALERTS } from "./late-alerts.ts";
 import { NUMBERED_PATHS } from "./numbered-paths.ts";
 import { OTHER_MACHINES } from "./other-machines.ts";
+import { PARAMETERS } from "./parameters.ts";
 import { REASSIGNED_QUERIES } from "./reassigned-queries.ts";
 import { REPAIRED_QUERIES } from "./repaired-queries.ts";
 import { REWRITTEN_STATEMENTS } from "./rewritten-statements.ts";
@@ -20,6 +21,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   LATE_ALERTS,
   NUMBERED_PATHS,
   OTHER_MACHINES,
+  PARAMETERS,
   REASSIGNED_QUERIES,
   REPAIRED_QUERIES,
   REWRITTEN_STATEMENTS,
