@@ -210,6 +210,10 @@ describe("bad input", () => {
     expect(await rows("SELECT v, w FROM root.others.m")).toEqual([[4, 1, 3]]);
   });
 
+  it("does not count the fields of a line with a bad time against the written points", async () => {
+    expect(errorOf(await write("late", "m v=1 1\nm v=1,w=2 1700000000000000000"))).toMatch(/, 1 point was written/);
+  });
+
   it("does not block other lines with a device that can have no storage group", async () => {
     await session.execute("CREATE DATABASE root.deep.m");
     expect(errorOf(await write("deep", "n v=1 1\nm v=1 1"))).toMatch(

@@ -14,8 +14,8 @@ export type LossCode = ErrorCode | "expired" | "timeCollided";
 /** A line that loses values. */
 export interface Loss extends Omit<LineRefusal, "code"> {
   readonly code: LossCode;
-  /** The points that the write has counted as written. */
-  readonly points?: number;
+  /** The lost points that the write has counted as written. */
+  readonly countedPoints?: number;
   readonly isIn1970?: boolean;
 }
 
@@ -36,9 +36,9 @@ export class Report {
     const sorted = losses.toSorted((a, b) => a.origin - b.origin);
     const lines = sorted.filter(({ origin }, i) => origin !== sorted[i - 1]?.origin);
     this.points += writtenPoints;
-    for (const { code, points = 0, isIn1970 = false } of losses) {
+    for (const { code, countedPoints = 0, isIn1970 = false } of losses) {
       this.codes.add(code);
-      this.points -= points;
+      this.points -= countedPoints;
       this.hasLossIn1970 ||= isIn1970;
     }
     this.badLines += lines.length;
@@ -54,7 +54,13 @@ export function collisionLoss(collision: Collision, precision: Precision): Loss 
   const { line, earlierLine, series, points, time, distanceNanos } = collision;
   const earlier = earlierLine === undefined ? "an earlier request" : `line ${earlierLine}`;
   const message = `${series} overwrites the value of ${earlier}: their times are ${distanceNanos} ns apart, and the cluster has timestamp_precision=${precision}`;
-  return { origin: line, code: "timeCollided", message, points, isIn1970: isInJanuary1970(time, precision) };
+  return {
+    origin: line,
+    code: "timeCollided",
+    message,
+    countedPoints: points,
+    isIn1970: isInJanuary1970(time, precision),
+  };
 }
 
 interface Expiry {
@@ -79,7 +85,13 @@ export function expiredLines(batch: ParsedRows, refusals: readonly Refusal[], ex
       const origin = batch.origins[row] as number;
       const points = (batch.layouts[row] as Layout).types.length - (refused.get(origin)?.length ?? 0);
       if (time < before && points > 0)
-        losses.push({ origin, code: "expired", message, points, isIn1970: isInJanuary1970(time, precision) });
+        losses.push({
+          origin,
+          code: "expired",
+          message,
+          countedPoints: points,
+          isIn1970: isInJanuary1970(time, precision),
+        });
     }
   }
   return losses;
