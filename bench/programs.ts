@@ -124,6 +124,10 @@ export const BENCH: Script = {
       file: "bench/peers/frames.ts",
       description: "pandas and Polars read 10 million points as Arrow, compared with QuestDB's fastest format",
     },
+    prometheus: {
+      file: "bench/peers/prometheus.ts",
+      description: "CPU time and memory of remote write with 200,000 series, compared with VictoriaMetrics",
+    },
     overload: {
       file: "bench/peers/overload.ts",
       description: "600 senders that offer 2 and 10 times the capacity, compared with other databases",
