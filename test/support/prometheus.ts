@@ -22,7 +22,7 @@ interface Scraper {
   readonly url: string;
   /** The end of its log. */
   readonly log: () => string;
-  /** Returns the sum of one of its own metrics. */
+  /** Returns the sum of one of its own metrics, or NaN. Some appear only with their first event. */
   readonly metric: (name: string) => Promise<number>;
 }
 
@@ -83,7 +83,7 @@ async function start(
   const metric = async (name: string): Promise<number> => {
     const lines = (await (await fetch(`${url}/metrics`)).text()).split("\n");
     const own = lines.filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));
-    if (own.length === 0) throw new Error(`${program} has no metric ${name}`);
+    if (own.length === 0) return Number.NaN;
     return own.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(" "))), 0);
   };
   return { url, log: () => log, metric };

@@ -132,7 +132,7 @@ it.runIf(hasProgram("prometheus"))("an empty Prometheus gives the same answers a
   const everything = { query: '{__name__=~".+"}[1h]', time: range.end };
   await eventually("the queue has passed the end of the range", async () => {
     const sentSeconds = await writer.metric("prometheus_remote_storage_queue_highest_sent_timestamp_seconds");
-    if (sentSeconds < range.end + 2) return false;
+    if (Number.isNaN(sentSeconds) || sentSeconds < range.end + 2) return false;
     return isDeepStrictEqual(
       await promQuery(reader, "query", everything),
       await promQuery(writer, "query", everything),
