@@ -55,6 +55,77 @@ it("data waits for a birth that another node is still storing", async () => {
   expect(await valuesOf(edge)).toEqual({ a: [1], _available: [true] });
 });
 
+it.each([
+  ["same", 0, false],
+  ["other", 0, true],
+  ["reset", -3_600_000, true],
+])("the rebirth of an edge node ends its devices' aliases (%s: %i ms, moved: %s)", async (id, skewMs, moves) => {
+  const edge = await bornEdge(`reborn_${id}`);
+  await edge.send("DDATA/d", first(1));
+  edge.skewMs = skewMs;
+  await edge.send("NBIRTH", [bdSeq(1)]);
+  const lost = edge.packet("DBIRTH/d", defining("b", "a"));
+  if (moves) await edge.moveToNewNode();
+  const orphan = edge.packet("DDATA/d", first(2));
+  await edge.deliver(orphan);
+  expect(plant.said()).toMatchObject({ aliasUnknown: 1 });
+  await edge.send("DBIRTH/d", defining("c"));
+  await edge.send("DDATA/d", first(3));
+  for (const packet of [lost, orphan]) await edge.deliver({ ...packet, dup: true });
+  const { _available, ...stored } = await valuesOf(edge);
+  expect(stored).toEqual({ a: [1], c: [3] });
+  expect(_available).not.toContain(false);
+});
+
+it("a backlog's rebirth ends the aliases at its own time, although the death arrived later", async () => {
+  const edge = await bornEdge("held");
+  const death = edge.packet("NDEATH", [bdSeq(1)]);
+  const birth = edge.packet("NBIRTH", [bdSeq(2)]);
+  edge.seq++;
+  const data = edge.packet("DDATA/d", first(1));
+  await node.cluster.run(60_000);
+  for (const packet of [death, birth, data]) await edge.deliver(packet);
+  expect(await valuesOf(edge)).not.toHaveProperty("a");
+});
+
+it("a device may repeat its birth unchanged after the rebirth of its edge node", async () => {
+  const edge = await Edge.connect(node, "unchanged");
+  const bornMs = edge.nowMs;
+  for (const double of [1, 2]) {
+    await edge.send("NBIRTH", [bdSeq(1)]);
+    await edge.send("DBIRTH/d", defining("a"), bornMs);
+    await edge.moveToNewNode();
+    await edge.send("DDATA/d", first(double));
+  }
+  expect((await valuesOf(edge))["a"]).toEqual([1, 2]);
+});
+
+it.each(["DDATA/d", "DBIRTH/e"])("a connection that begins with %s waits for a slow node's rebirth", async (kind) => {
+  const edge = await bornEdge(`slow${kind.at(-1)}`);
+  const slow = edge.client;
+  await edge.moveToNewNode();
+  const births = [edge.packet("NBIRTH", [bdSeq(1)]), edge.packet("DBIRTH/d", defining("b", "a"))];
+  edge.client.send(edge.packet(kind), edge.packet("DDATA/d", first(1)));
+  await node.cluster.run(3000);
+  slow.send(...births);
+  await edge.client.take(2);
+  expect(await valuesOf(edge)).toEqual({ b: [1], _available: [true, true] });
+});
+
+it("a rebirth that another node stores after many retries still takes effect", async () => {
+  const edge = await bornEdge("stalled");
+  const slow = edge.client;
+  await edge.moveToNewNode();
+  const births = [edge.packet("NBIRTH", [bdSeq(1)]), edge.packet("DBIRTH/d", defining("b", "a"))];
+  for (let i = 0; i < 2; i++) {
+    await edge.send("DDATA/d");
+    await node.cluster.run(6000);
+  }
+  for (const birth of births) await edge.deliver(birth, slow);
+  await edge.send("DDATA/d", first(1));
+  expect(await valuesOf(edge)).toEqual({ b: [1], _available: [true, true] });
+});
+
 it("counts unknown aliases with their device, and uses a birth that another node stores later", async () => {
   const edge = await Edge.connect(node, "unborn");
   const slow = edge.client;

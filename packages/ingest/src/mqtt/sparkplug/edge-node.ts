@@ -1,7 +1,7 @@
 import { bytesText, RingtideError } from "@ringtide/common";
 import type { Uint64 } from "@ringtide/proto/sparkplug";
 import { Source } from "./source.ts";
-import { devicePathOf, type SparkplugTopic } from "./topic.ts";
+import { devicePathOf, OWN, type SparkplugTopic } from "./topic.ts";
 
 /** The records of an edge node are read together, and held in memory together. */
 const MAX_DEVICES = 10_000;
@@ -98,7 +98,9 @@ export class EdgeNode {
   /** A birth that has taken its place in the sequence may have reassigned aliases. Any other was not from the edge node. */
   #settleUnreadBirths(isUnbroken: boolean): void {
     if (!isUnbroken) {
-      for (const id of this.unreadBirths) this.sources.get(id)?.endBirth(this.heardMs);
+      for (const [id, source] of this.sources)
+        if (this.unreadBirths.has(id) || this.unreadBirths.has(OWN))
+          source.endBirth(Math.max(this.heardMs, source.birth?.bornMs ?? 0));
       this.hasChangedState = true;
     }
     this.unreadBirths.clear();

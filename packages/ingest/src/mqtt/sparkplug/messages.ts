@@ -7,7 +7,7 @@ import { FEBRUARY_2000_MS, isPlausibleNumber } from "../times.ts";
 import { Definitions, definitionsIn } from "./births.ts";
 import { type EdgeNode, seqAfter, seqOf } from "./edge-node.ts";
 import { MetricRows, type Unit } from "./metrics.ts";
-import type { Context, Mark, Source } from "./source.ts";
+import type { Birth, Context, Mark, Source } from "./source.ts";
 import { devicePathOf, OWN, type SparkplugTopic } from "./topic.ts";
 
 /** Eclipse Tahu's mark of a payload whose body is another, compressed one. The specification has no compression. */
@@ -71,7 +71,9 @@ export class SparkplugMessages {
     const hasTime = plausibleMs(payload.timestamp, reading) !== undefined;
     // A birth that is merely older may come from a clock that was set back.
     const isOld = before !== undefined && (hasTime ? reading.isResent && ms < before.bornMs : reading.isRetained);
-    const isRepeat = isOld || source.isRepeatedBy(ms, bdSeq, list);
+    // A device may answer the rebirth of its edge node with the same payload as before.
+    const mayRepeat = reading.isResent || !source.isReplaced;
+    const isRepeat = isOld || (mayRepeat && source.isRepeatedBy(ms, bdSeq, list));
     const definitions = new Definitions(list, 0);
     if (!isRepeat) edge.reserve(definitions.sizeBytes - (before?.current.sizeBytes ?? 0));
     edge.unreadBirths.delete(deviceId);
@@ -81,12 +83,15 @@ export class SparkplugMessages {
       edge.run++;
       return this.#addMetrics(step, source, { definitions });
     }
-    // The death of the previous connection was lost, or is yet to come. Devices that still exist are born again.
-    if (deviceId === OWN && before !== undefined && before.bdSeq !== bdSeq)
-      for (const device of edge.sources.values())
-        if (device !== source && (device.birth?.bornMs ?? 0) < ms) device.die(ms, edge.heardMs, mark);
-    if (deviceId === OWN) edge.heardMs = ms;
+    if (deviceId === OWN) {
+      endDeviceBirths(step, before, bdSeq);
+      edge.heardMs = ms;
+    }
     source.beBorn(ms, bdSeq, list, mark);
+    // The next birth of its edge node has overtaken it.
+    const own = edge.sources.get(OWN);
+    if (own?.birth !== undefined && own.run !== edge.run && ms < own.birth.bornMs)
+      source.endBirth(own.birth.bornMs - 1);
     // A bridge's replay may overtake older data.
     source.run = reading.isRetained ? undefined : edge.run;
     edge.changedBirths.add(deviceId);
@@ -167,11 +172,27 @@ function follow({ reading, edge, deviceId, payload, ms }: Step): void {
   reading.into.adjusted("sequenceGap", missing, example);
 }
 
+/** After any birth of an edge node, its devices are born again. Such a birth may already have come through another node. */
+function endDeviceBirths(
+  { reading, edge, ms, mark }: Step,
+  before: Birth | undefined,
+  bdSeq: number | undefined,
+): void {
+  const isClockSetBack = before !== undefined && ms < before.bornMs;
+  for (const [id, device] of edge.sources) {
+    if (id === OWN) continue;
+    const isOlder = (device.birth?.bornMs ?? 0) < ms;
+    if (isOlder || (!reading.isRetained && (isClockSetBack || device.run === edge.run))) device.endBirth(ms - 1);
+    // The death of the previous connection was lost, or is yet to come.
+    if (isOlder && before !== undefined && before.bdSeq !== bdSeq) device.die(ms, edge.heardMs, mark);
+  }
+}
+
 /** The timestamp of a will is that of its connection, so the death gets its arrival time. */
 function readNodeDeath({ reading, edge, payload, mark }: Step): void {
   const own = edge.admit(OWN);
   const bdSeq = bdSeqOf(payload);
-  const born = own.isDead ? undefined : own.birth?.bdSeq;
+  const born = own.isDead || own.isReplaced ? undefined : own.birth?.bdSeq;
   // The next number is no stale one: its birth was lost, or the library counts ahead when it disconnects.
   if (bdSeq !== undefined && born !== undefined && bdSeq !== born && bdSeq !== seqAfter(born)) {
     reading.into.adjusted("deathSkipped", 1, `${edge.path}: the death has bdSeq ${bdSeq}, but the birth has ${born}`);

@@ -39,6 +39,7 @@ const STATES = v.array(
     isAvailable: v.optional(v.boolean()),
     markedMs: v.number(),
     death: v.optional(v.object({ bornMs: v.number(), diedMs: v.number(), heardMs: v.number() })),
+    end: v.optional(v.object({ bornMs: v.number(), afterMs: v.number() })),
     flagged: v.array(v.string()),
     withoutUnit: v.array(v.string()),
   }),
@@ -116,11 +117,12 @@ function adoptBirth(edge: EdgeNode, id: string, json: unknown): void {
 }
 
 function adoptState(edge: EdgeNode, json: unknown): void {
-  for (const { id, isAvailable, markedMs, death, flagged, withoutUnit } of v.parse(STATES, json)) {
+  for (const { id, isAvailable, markedMs, death, end, flagged, withoutUnit } of v.parse(STATES, json)) {
     const source = edge.sourceOf(id);
     source.isAvailable = isAvailable;
     source.markedMs = markedMs;
     source.death = death;
+    source.end = end;
     source.flagged = new Set(flagged);
     source.withoutUnit = new Set(withoutUnit);
   }
@@ -141,11 +143,12 @@ function birthText({ bornMs, bdSeq, current, previous }: Birth): string {
 }
 
 function stateText({ sources }: EdgeNode): string {
-  const states = Array.from(sources, ([id, { isAvailable, markedMs, death, flagged, withoutUnit }]) => ({
+  const states = Array.from(sources, ([id, { isAvailable, markedMs, death, end, flagged, withoutUnit }]) => ({
     id,
     isAvailable,
     markedMs,
     death,
+    end,
     flagged: Array.from(flagged),
     withoutUnit: Array.from(withoutUnit),
   }));

@@ -21,6 +21,12 @@ export interface Death {
   readonly heardMs: number;
 }
 
+/** Messages after `afterMs` belong to a later birth than that of `bornMs`, even if it has not arrived. */
+interface End {
+  readonly bornMs: number;
+  readonly afterMs: number;
+}
+
 /** Adds a point to the availability series of a source. */
 export type Mark = (source: Source, ms: number, isAvailable: boolean) => void;
 
@@ -36,6 +42,8 @@ export class Source {
   readonly path: string;
   birth: Birth | undefined;
   death: Death | undefined;
+  /** The end of the latest birth, or of the one before it. */
+  end: End | undefined;
   /** The value and time of the newest point of its availability series. */
   isAvailable: boolean | undefined;
   markedMs = 0;
@@ -62,6 +70,11 @@ export class Source {
     return this.death?.bornMs === (this.birth?.bornMs ?? 0);
   }
 
+  /** True if the latest birth is known to have a successor. */
+  get isReplaced(): boolean {
+    return this.end !== undefined && this.end.bornMs === this.birth?.bornMs;
+  }
+
   isRepeatedBy(bornMs: number, bdSeq: number | undefined, list: readonly Definition[]): boolean {
     const { birth } = this;
     if (birth?.bornMs !== bornMs || birth.bdSeq !== bdSeq) return false;
@@ -76,6 +89,7 @@ export class Source {
     this.withoutUnit = new Set(list.filter(needsUnit).map(([name]) => name));
     const isChanged = before !== undefined && !before.current.areKeptIn(list);
     const current = new Definitions(list, isChanged ? bornMs : (before?.current.sinceMs ?? 0));
+    if (!this.isReplaced || bornMs === before?.bornMs) this.end = undefined;
     this.birth = { bornMs, bdSeq, current, previous: isChanged ? before.current : before?.previous };
     this.death = undefined;
     // The death of an edge node has no time of its own, and its arrival has now turned out to be too late.
@@ -92,10 +106,11 @@ export class Source {
     this.#mark(diedMs, false, mark);
   }
 
-  /** Ends the aliases after `heardMs`, although the source stays available. */
-  endBirth(heardMs: number): void {
-    if (this.birth === undefined || this.isDead) return;
-    this.death = { bornMs: this.birth.bornMs, diedMs: Math.max(heardMs, this.birth.bornMs), heardMs };
+  /** Ends the aliases after `afterMs`, although the source stays available. */
+  endBirth(afterMs: number): void {
+    if (this.birth === undefined) return;
+    if (!this.isReplaced || afterMs < (this.end as End).afterMs) this.end = { bornMs: this.birth.bornMs, afterMs };
+    this.run = undefined;
   }
 
   /** Notes live data. It changes the availability only after a missed birth or a false death. */
@@ -108,14 +123,15 @@ export class Source {
 
   /** The order of an unbroken run is certain. Otherwise the time of a message tells which birth it belongs to. */
   contextAt(ms: number, run: number): Context {
-    const { birth, death } = this;
+    const { birth, death, end } = this;
     if (birth === undefined) return { definitions: undefined, doubt: "no birth has been received" };
     const { current, previous } = birth;
     if (this.run === run) return { definitions: current };
-    if (this.isDead && ms > (death as Death).diedMs)
+    const isAfterEnd = end !== undefined && ms > end.afterMs && (this.isReplaced || ms < birth.bornMs);
+    if (isAfterEnd || (this.isDead && ms > (death as Death).diedMs))
       return { definitions: current, doubt: "its latest birth was lost or rejected" };
     if (ms >= current.sinceMs) {
-      if (!this.isDead) this.run = run;
+      if (!this.isDead && !this.isReplaced) this.run = run;
       return { definitions: current };
     }
     if (previous !== undefined && ms >= previous.sinceMs) return { definitions: previous };

@@ -12,7 +12,7 @@ import { decodeHeader } from "@ringtide/proto/sparkplug";
 import type { Caller, EndpointHost } from "@ringtide/session";
 import { lasting } from "../../rows/batch-write.ts";
 import { Gathering, refuse, type SparkplugMessage } from "../gathering.ts";
-import type { Sender } from "../message.ts";
+import { type Receipt, type Sender, STALL_MS } from "../message.ts";
 import type { Payloads } from "../payloads.ts";
 import { EdgeNode, seqAfter, seqOf } from "./edge-node.ts";
 import { SparkplugMessages } from "./messages.ts";
@@ -22,8 +22,10 @@ import { OWN } from "./topic.ts";
 
 /** After a break, data waits until this long after its arrival, because another node may be storing its birth. */
 const BIRTH_WAIT_MS = 500;
-/** It waits at most once in this time. The records are also read once more after it, or after an unknown alias. */
+/** It waits at most once in this time. The records are read again after it, also after an unknown alias. */
 const RECHECK_MS = 5000;
+/** A new connection that begins within a sequence waits this long, because the previous one may have delivered a rebirth. */
+const HANDOVER_MS = 5000;
 const CONCURRENT_READS = 16;
 /** Changes that are sent together share log syncs. */
 const CONCURRENT_CHANGES = 256;
@@ -40,6 +42,13 @@ interface SparkplugWrite {
   readonly maxBytes: number;
   /** Resolves with the error if the tenant has no disk space. */
   readonly writeRows: (rows: Gathering) => Promise<RingtideError | undefined>;
+}
+
+/** Numbers stand for connections, so that an edge node keeps no closed one in memory. */
+interface Connection {
+  readonly number: number;
+  /** The arrival of its first Sparkplug message. */
+  readonly firstMs: number;
 }
 
 /** What the numbers of an edge node's messages say before they are read. */
@@ -60,8 +69,7 @@ export class SparkplugWriter {
   readonly #messages: SparkplugMessages;
   /** An edge node that is evicted is read from its records again. */
   readonly #edges: ByteCache<EdgeNode>;
-  /** Numbers stand for connections, so that an edge node keeps no closed one in memory. */
-  readonly #connections = new WeakMap<Sender, number>();
+  readonly #connections = new WeakMap<Sender, Connection>();
   #connectionCount = 0;
 
   constructor(host: EndpointHost, payloads: Payloads) {
@@ -142,17 +150,22 @@ export class SparkplugWriter {
         if (!caller.node.sessions.mayInsert(caller.principal, topic.edgePath)) continue;
         const edge = this.#edges.get(`${key}\0${topic.edgePath}`) ?? new EdgeNode(topic);
         survey = { edge, connection: edge.connection, lastSeq: edge.lastSeq, needsRecords: edge.recheckMs <= nowMs };
-        if (survey.needsRecords) edge.recheckMs = Number.POSITIVE_INFINITY;
+        // Another node retries a birth until its write has stalled.
+        if (survey.needsRecords)
+          edge.recheckMs = nowMs < edge.waitedMs + STALL_MS ? nowMs + RECHECK_MS : Number.POSITIVE_INFINITY;
         surveys.set(topic.edgePath, survey);
       }
       const { edge } = survey;
-      const connection = this.#numberOf(receipt.sender);
+      const { number: connection, firstMs } = this.#connectionOf(receipt);
       const seq = seqIn(reading.payload);
-      const isBreak = connection !== survey.connection || seq === undefined || seq !== seqAfter(survey.lastSeq);
+      const isGap = seq === undefined || seq !== seqAfter(survey.lastSeq);
+      const hasMoved = connection !== survey.connection;
+      const isBreak = hasMoved || isGap;
       const isOfSession = topic.deviceId === OWN && topic.kind !== "DATA";
       survey.needsRecords ||= isBreak || isOfSession;
-      if (isBreak && topic.kind === "DATA" && seq !== undefined && nowMs - edge.waitedMs >= RECHECK_MS) {
-        readyMs = receipt.arrivedMs + BIRTH_WAIT_MS;
+      const isHandover = hasMoved && isGap;
+      if (isBreak && !isOfSession && seq !== undefined && (isHandover || nowMs - edge.waitedMs >= RECHECK_MS)) {
+        readyMs = Math.max(readyMs, receipt.arrivedMs + BIRTH_WAIT_MS, isHandover ? firstMs + HANDOVER_MS : 0);
         edge.waitedMs = nowMs;
         edge.recheckMs = Math.min(edge.recheckMs, nowMs + RECHECK_MS);
       }
@@ -162,11 +175,12 @@ export class SparkplugWriter {
     return { surveys, readyMs };
   }
 
-  #numberOf(sender: Sender): number {
+  #connectionOf({ sender, arrivedMs }: Receipt): Connection {
     const known = this.#connections.get(sender);
     if (known !== undefined) return known;
-    this.#connections.set(sender, ++this.#connectionCount);
-    return this.#connectionCount;
+    const connection = { number: ++this.#connectionCount, firstMs: arrivedMs };
+    this.#connections.set(sender, connection);
+    return connection;
   }
 
   async #readRecords({ node }: Caller, edge: EdgeNode): Promise<void> {
@@ -186,7 +200,7 @@ export class SparkplugWriter {
       refuse(reading, { code: "NO_PERMISSION", message: text });
       return;
     }
-    const connection = this.#numberOf(receipt.sender);
+    const connection = this.#connectionOf(receipt).number;
     if (edge.connection !== connection) edge.run++;
     edge.connection = connection;
     this.#payloads.arrivals.begin(reading.topic, times);
