@@ -29,6 +29,8 @@ const CONCURRENT_READS = 8;
 interface Latest {
   readonly stated: bigint;
   /** How long after `stated` its first message arrived. This includes the difference between the clocks. */
+  delay: bigint;
+  /** The same for the latest such message that was not held back or sent again. */
   lag: bigint;
   given: bigint;
   checksum: number;
@@ -64,10 +66,11 @@ export class LastSeen {
     let latest = this.#latest.get(path);
     let isStale = false;
     if (latest?.stated !== stated) {
-      isStale = now - stated > (latest?.lag ?? 0n) + BigInt(LATE_MS) * this.#ticksPerMs;
+      isStale = now - stated > (latest?.delay ?? 0n) + BigInt(LATE_MS) * this.#ticksPerMs;
       // The previous message was delayed, and so got too late a time. The order matters more.
       const given = latest !== undefined && stated > latest.stated ? later(stated, latest.given + 1n) : stated;
-      latest = { stated, lag: now - stated, given, checksum };
+      const isLive = reading.isBacklog !== true && !reading.isResent;
+      latest = { stated, delay: now - stated, lag: isLive ? now - stated : (latest?.lag ?? 0n), given, checksum };
       this.#latest.put(path, latest, ENTRY_BYTES);
       const clock = this.#clocks.get(state.parent);
       if (!reading.isResent && stated <= now && stated > (clock ?? 0n))
@@ -90,21 +93,24 @@ export class LastSeen {
   /** Moves the rows that would replace stored ones. After a transient error, it can be called again. */
   async settle(into: Gathering): Promise<void> {
     await forEachConcurrently(into.stale, CONCURRENT_READS, async (stale) => {
-      const time = this.#timeAmong(await this.#storedFrom(stale), stale);
+      const stored = await this.#storedFrom(stale, `LIMIT ${SEARCHED_ROWS}`);
+      if (stored[0]?.time !== stale.stated) return;
+      const newest = stored.length < SEARCHED_ROWS ? [] : await this.#storedFrom(stale, "ORDER BY TIME DESC LIMIT 1");
+      const time = this.#timeAmong([...stored, ...newest], stale);
       if (time === undefined) return;
       for (let row = stale.fromRow; row < stale.toRow; row++) into.batch.setTime(row, time);
       this.#given.put(`${stale.stated} ${stale.reading.checksum} ${stale.path}`, time, ENTRY_BYTES);
       const latest = this.#latest.get(stale.path);
       if (latest?.stated !== stale.stated) return;
       latest.given = later(latest.given, time);
+      latest.delay = 0n;
       latest.lag = 0n;
     });
     into.stale.length = 0;
   }
 
-  /** Returns undefined if nothing is stored at the stated time. */
-  #timeAmong(stored: readonly StoredRow[], { reading, path, stated, fromRow, toRow }: StaleRows): bigint | undefined {
-    if (stored[0]?.time !== stated) return undefined;
+  /** `stored` begins at the stated time, and ends with the newest row. Returns undefined if the message has no row. */
+  #timeAmong(stored: readonly StoredRow[], { reading, path, fromRow, toRow }: StaleRows): bigint | undefined {
     const { batch } = reading.into;
     const own = batch.devices.indexOf(path, fromRow);
     if (own < 0 || own >= toRow) return undefined;
@@ -114,18 +120,20 @@ export class LastSeen {
         (name, i) =>
           String(values.get(`${path}.${name}`) ?? batch.valueAt(start + i)) === String(batch.valueAt(start + i)),
       );
-    const repeated = stored.find(isRepeatedBy);
+    const newest = stored.at(-1) as StoredRow;
+    // ON, OFF, ON are three readings, so only a message that is sent again can repeat another row than the newest.
+    const repeated = (reading.isResent ? stored : [newest]).find(isRepeatedBy);
     if (repeated !== undefined) return repeated.time;
     reading.into.adjusted("timeShifted", 1, `${path}: last_seen has not changed`, undefined, batch.origins[own]);
-    return later(stated + 1n, this.#estimate(BigInt(reading.nowMs) * this.#ticksPerMs, reading));
+    return later(newest.time + 1n, this.#estimate(BigInt(reading.nowMs) * this.#ticksPerMs, reading));
   }
 
-  async #storedFrom({ path, stated }: StaleRows): Promise<readonly StoredRow[]> {
+  async #storedFrom({ path, stated }: StaleRows, clauses: string): Promise<readonly StoredRow[]> {
     const { sessions } = this.#node;
     const rows: StoredRow[] = [];
     try {
       const result = await sessions.execute(sessions.ownSession(), {
-        sql: `SELECT * FROM ${path} WHERE time >= ${stated} LIMIT ${SEARCHED_ROWS}`,
+        sql: `SELECT * FROM ${path} WHERE time >= ${stated} ${clauses}`,
         statementId: 1,
         numbering: undefined,
         timeoutMs: 0,

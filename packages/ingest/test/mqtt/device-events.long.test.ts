@@ -273,3 +273,34 @@ it("a timeout in a bridge's backlog gets the newest time of any device, and prec
   for (const [device, json] of backlog) await bridge.ask(publish(`zigbee2mqtt/${device}`, JSON.stringify(json)));
   expect(await secondsOf("cellar", "occupancy", startMs)).toEqual([0, true, 9, false, 30, true]);
 });
+
+it("a live timeout keeps its time after a motion that came in a backlog", async () => {
+  const startMs = plant.wallMs;
+  await plant.node.cluster.run(80_000);
+  const will = { topic: "$SYS/broker/connection/b/state", payload: Buffer.from("0") };
+  const bridge = await plant.node.connect({ will, keepalive: 0 });
+  for (const occupancy of [true, false]) {
+    await bridge.ask(publish("zigbee2mqtt/attic", JSON.stringify({ occupancy, last_seen: startMs })));
+    await plant.node.cluster.run(10_000);
+  }
+  expect(await secondsOf("attic", "occupancy", startMs)).toEqual([0, true, 90, false]);
+});
+
+it.each([
+  [2, false],
+  [2, true],
+  [18, true],
+])("after %i switches and a restart, a return to an earlier state is kept (backlog: %s)", async (count, isBacklog) => {
+  const device = `lamp${count}${isBacklog}`;
+  const last_seen = plant.wallMs;
+  const states = Array.from({ length: count + 1 }, (_, i) => (i % 2 === 0 ? "ON" : "OFF"));
+  for (const state of states.slice(0, -1)) {
+    await plant.send(`zigbee2mqtt/${device}`, { state, last_seen });
+    await plant.node.cluster.run(1000);
+  }
+  plant.node.restartListener();
+  const will = { topic: "$SYS/broker/connection/b/state", payload: Buffer.from("0") };
+  const client = await plant.node.connect(isBacklog ? { will } : {});
+  await client.ask(publish(`zigbee2mqtt/${device}`, JSON.stringify({ state: "ON", last_seen })));
+  expect((await plant.points(`zigbee2mqtt.${device}`))["state"]?.map(([, state]) => state)).toEqual(states);
+});
