@@ -49,6 +49,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/continuous/tag-sets.test.ts", packages: ["session", "query"] },
   { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
   { files: "test/e2e/http/params-memory.test.ts", packages: ["common", "http", "server"] },
+  { files: "test/e2e/mqtt/sparkplug-memory.test.ts", packages: ["ingest", "proto"] },
   { files: "test/e2e/python/python.test.ts", packages: ["server", "docs"] },
   { files: "test/e2e/http/live.test.ts", packages: ["http", "server"] },
   { files: "test/e2e/influxql/{deletions,limits,moving}.test.ts", packages: ["influxql", "ingest"] },
