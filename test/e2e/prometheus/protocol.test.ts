@@ -71,7 +71,8 @@ function expectSame(actual: readonly TimeSeries[], expected: readonly TimeSeries
 }
 
 it("reads the series of sites with their site as a label", async () => {
-  for (const site of ["a", "b"]) await sql(`INSERT INTO root.site:${site}.fleet.up.job:node(time, value) VALUES (${T}, 1.0)`);
+  for (const site of ["a", "b"])
+    await sql(`INSERT INTO root.site:${site}.fleet.up.job:node(time, value) VALUES (${T}, 1.0)`);
   expectSame(await read("fleet"), [series("up", { job: "node", site: "a" }), series("up", { job: "node", site: "b" })]);
 });
 

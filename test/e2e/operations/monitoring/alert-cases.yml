@@ -175,22 +175,70 @@ tests:
   - name: sync sources that are silent, behind, never heard, slow by design, or old only to a partitioned node
     interval: 5m
     input_series:
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "0+300x30" }
-      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "0+300x30" }
-      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="gone"}', values: "600x30" }
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "60x30" }
-      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "0+300x30" }
-      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="stalled"}', values: "600x30" }
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="never"}', values: "Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf" }
-      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="never"}', values: "0x30" }
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "0+300x30" }
-      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "0+300x30" }
-      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="daily"}', values: "86400x30" }
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="fine"}', values: "0+300x30" }
-      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="fine"}', values: "0+300x30" }
-      - { series: 'ringtide_source_silent_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "60x30" }
-      - { series: 'ringtide_source_behind_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "60x30" }
-      - { series: 'ringtide_source_period_seconds{job="ringtide", instance="b", source="c", path="fine"}', values: "600x30" }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="gone"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="gone"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="gone"}',
+          values: "600x30",
+        }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="stalled"}',
+          values: "60x30",
+        }
+      - {
+          series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="stalled"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="stalled"}',
+          values: "600x30",
+        }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="never"}',
+          values: "Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf",
+        }
+      - {
+          series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="never"}',
+          values: "0x30",
+        }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="daily"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="daily"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_period_seconds{job="ringtide", instance="a", source="c", path="daily"}',
+          values: "86400x30",
+        }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="a", source="c", path="fine"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_behind_seconds{job="ringtide", instance="a", source="c", path="fine"}',
+          values: "0+300x30",
+        }
+      - {
+          series: 'ringtide_source_silent_seconds{job="ringtide", instance="b", source="c", path="fine"}',
+          values: "60x30",
+        }
+      - {
+          series: 'ringtide_source_behind_seconds{job="ringtide", instance="b", source="c", path="fine"}',
+          values: "60x30",
+        }
+      - {
+          series: 'ringtide_source_period_seconds{job="ringtide", instance="b", source="c", path="fine"}',
+          values: "600x30",
+        }
     promql_expr_test:
       - expr: 'count by (alertname, path) (ALERTS{alertstate="firing"})'
         eval_time: 2h
