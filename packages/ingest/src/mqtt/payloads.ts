@@ -105,7 +105,7 @@ export class Payloads {
       topic,
       state,
       // A view would keep all that the connection has received in memory.
-      payload: sparkplug === undefined ? withoutTerminator(payload) : Buffer.from(payload),
+      payload: sparkplug === undefined ? withoutTerminator(payload) : new Uint8Array(payload),
       isRetained,
       isResent: isResent || isRetained,
       isBacklog,
