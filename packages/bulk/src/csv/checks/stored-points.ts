@@ -140,9 +140,9 @@ export class StoredPoints {
   async #read({ devices, measurements, condition, limit }: Query): Promise<Stored> {
     const rows: Stored["rows"] = new Map();
     const items = measurements.map((name) => (name.startsWith('"') ? name : backQuoted(name)));
-    const from = devices.map((device) => sql.path(device).text);
-    const text = `SELECT ${items.join(", ")} FROM ${from.join(", ")} WHERE ${condition} LIMIT ${limit} ALIGN BY DEVICE`;
     try {
+      const from = devices.map((device) => sql.path(device).text);
+      const text = `SELECT ${items.join(", ")} FROM ${from.join(", ")} WHERE ${condition} LIMIT ${limit} ALIGN BY DEVICE`;
       const result = await this.#session.execute(text, { signal: this.#signal, consistency: "strong" });
       const all = await result.toArray();
       for (const { time = 0n, values } of all) {
