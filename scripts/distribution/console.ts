@@ -39,8 +39,14 @@ async function scripts(plugins: readonly Plugin[]): Promise<Record<string, strin
     output: {
       format: "esm",
       minify: true,
-      // Without the group, each combination of pages that share code would get a file of its own.
-      codeSplitting: { groups: [{ name: "shared", minShareCount: 2 }] },
+      codeSplitting: {
+        groups: [
+          // The first page loads only this file.
+          { name: "app", tags: ["$initial"] },
+          // Without this group, each combination of later pages that share code would get a file of its own.
+          { name: "shared", minShareCount: 2 },
+        ],
+      },
       chunkFileNames: ({ name, facadeModuleId }) => `${facadeModuleId ? basename(dirname(facadeModuleId)) : name}.js`,
     },
   });
