@@ -18,6 +18,7 @@ ROW = [(TIME, 11.0, 1, True, "grün")]
 NAMED = ONE_ROW.format(*["%s"] * 4)
 NUMBERED = ONE_ROW.format("$1", "$2", "$3", "$4")
 CONSTANT = ONE_ROW.format("'p1'", f"'{TIME}'", 10.5, 5)
+OWN_SQL = "SELECT n FROM ringtide('SELECT count(flow) AS n FROM root.plant.** WHERE TAGS(pump) = ? GROUP BY LEVEL = 1', {})"
 
 
 def same(actual, expected):
@@ -73,6 +74,12 @@ def check_psycopg3():
             same_rows(connection.execute(sql, values, binary=binary), [(6, timedelta(minutes=2))])
         with connection.transaction(), connection.cursor("pages") as pages:
             same(len(list(pages.execute("SELECT * FROM pumps WHERE pump = %s", ["p1"]))), 120)
+        bound = OWN_SQL.format("%s")
+        for prepare in (False, True):
+            same_rows(connection.execute(bound, ["p1"], prepare=prepare), [(120,)])
+        assert "p1" in str(connection.execute(f"EXPLAIN {bound}", ["p1"]).fetchall())
+        with connection.transaction(), connection.cursor("bound") as pages:
+            same_rows(pages.execute(bound, ["p1"]), [(120,)])
         with connection.pipeline():
             cursors = [connection.execute(JOIN) for _ in range(3)]
         same([cursor.fetchall() for cursor in cursors], [JOINED] * 3)
@@ -90,6 +97,15 @@ def check_asyncpg():
             same(await pool.fetchval("SELECT count(*) FROM pumps WHERE rpm = ANY($1::bigint[])", [1, 2]), 6)
             async with pool.acquire() as connection, connection.transaction():
                 same(len([row async for row in connection.cursor("SELECT * FROM pumps")]), 360)
+            # asyncpg needs the columns before it sends the values, so it has to follow the advice of the error.
+            [refusal] = await asyncio.gather(pool.fetch(OWN_SQL.format("$1"), "p1"), return_exceptions=True)
+            same(refusal.sqlstate, "42P18")
+            assert "set_config" in str(refusal), refusal
+            async with pool.acquire() as connection:
+                for pump, count in (("p1", 120), ("p2", 0)):
+                    await connection.execute("SELECT set_config('my.value', $1, false)", pump)
+                    sql = "SELECT count(*) FROM ringtide('SELECT flow AS f FROM root.plant.** WHERE TAGS(pump) = ? ALIGN BY TAGS()', {}) WHERE f < 20"
+                    same(await connection.fetchval(sql.format("current_setting('my.value')")), count)
 
     asyncio.run(check())
 

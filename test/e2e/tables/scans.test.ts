@@ -261,12 +261,22 @@ describe("with milliseconds", () => {
     expect(await values(`${since}, interval '1 day 1.499 seconds', -0.5, 2`, [new Date(86_403_500)])).toEqual([]);
     const named = "'SELECT ? AS v FROM ?.*', identifier($1), path($2)";
     expect(await values(named, ["a b", "root.bound.m"])).toEqual([5]);
+    await tables.write("bound", "n,k=x Load\\ (%)=7 1000");
+    expect(await values("'SELECT ? AS v FROM root.bound.n.*', field($1)", ["Load (%)"])).toEqual([7]);
     await insert("root.bound.raw", "BLOB", [Uint8Array.of(0x41, 0xfe)]);
     const byBlob = "'SELECT count(v) AS v FROM root.bound.raw WHERE v = ?', from_hex($1::text)";
     expect(await values(byBlob, ["41fe"])).toEqual(["1"]);
     await expect(values(`${byTag}(SELECT 'y')`)).rejects.toMatchObject({ code: "0A000" });
     await expect(values(`${byTag}path('root.*')`)).rejects.toThrow("without wildcards");
     await expect(values("'SELECT v FROM root.a.m LIMIT ?', 1, 2")).rejects.toThrow("number of ? placeholders");
+  });
+
+  it("binds them in EXPLAIN and in a cursor", async () => {
+    await tables.write("cursor", "m v=1 1000\nm v=2 2000");
+    const select = "SELECT v FROM ringtide('SELECT v AS v FROM root.cursor.m WHERE v > ?', $1::float8)";
+    expect(JSON.stringify((await client.query(`EXPLAIN ${select}`, [1.5])).rows)).toContain("params: [1.5]");
+    await client.query(`DECLARE bound CURSOR WITH HOLD FOR ${select}`, [1.5]);
+    expect((await client.query("FETCH ALL FROM bound")).rows).toEqual([{ v: 2 }]);
   });
 
   it("has no rows for series that the user may not read", async () => {

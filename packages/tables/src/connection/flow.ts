@@ -8,7 +8,14 @@ import { DEFINITIONS } from "../settings/definitions.ts";
 import { settingValue } from "../settings/values.ts";
 import { parseCommand } from "./commands.ts";
 import { TEXT } from "./local-select.ts";
-import { type Connection, describePortal, describeStatement, runPortal, withTimeout } from "./runner.ts";
+import {
+  type Connection,
+  checkStatement,
+  describePortal,
+  describeStatement,
+  runPortal,
+  withTimeout,
+} from "./runner.ts";
 import type { Prepared } from "./session.ts";
 import { splitStatements, type TokenStream } from "./token-stream.ts";
 
@@ -105,14 +112,9 @@ async function parse(connection: Connection, body: Reader): Promise<void> {
   const statement = prepare(input, types, MAX_PARAMETERS);
   session.requireUsable(statement.command);
   // The unnamed statement is usually executed at once, which finds the same errors with one request to the engine.
-  if (name !== "") await withTimeout(connection, () => describeStatement(connection, statement)).catch(unlessUnbound);
+  if (name !== "") await withTimeout(connection, () => checkStatement(connection, statement));
   session.addStatement(name, statement, sql.length);
   channel.send(message("1")); // ParseComplete
-}
-
-/** A statement whose columns depend on its values is described with each portal. */
-function unlessUnbound(error: unknown): void {
-  if (!(error instanceof SqlError && error.state === SqlState.indeterminateDatatype)) throw error;
 }
 
 function bind({ channel, session }: Connection, body: Reader): void {

@@ -55,11 +55,20 @@ export async function describeStatement(connection: Connection, statement: Prepa
   return kind === "query" || kind === "explain" ? statement.description.columns : undefined;
 }
 
+/** Throws the errors of a statement before it runs. If its columns depend on its values, each portal finds them instead. */
+export async function checkStatement(connection: Connection, statement: Prepared): Promise<void> {
+  await describeStatement(connection, statement).catch((error: unknown) => {
+    if (!(error instanceof SqlError && error.state === SqlState.indeterminateDatatype)) throw error;
+  });
+}
+
 /** Starts a query whose columns are not known yet, so that the engine plans it only once. */
 export async function describePortal(connection: Connection, portal: Portal): Promise<Columns> {
   const { command, description } = portal.statement;
-  if (command.kind === "query" && description === undefined) return open(connection, portal).columns();
-  return command.kind === "copy" ? undefined : describeStatement(connection, portal.statement);
+  const hasRows = command.kind === "query" || command.kind === "explain";
+  if (hasRows && description === undefined) return open(connection, portal).columns();
+  if (command.kind === "copy" || command.kind === "declare") return undefined;
+  return describeStatement(connection, portal.statement);
 }
 
 /** Sends all rows if `maxRows` is 0. Returns the message that ends the response. */
@@ -76,7 +85,7 @@ export async function runPortal(connection: Connection, portal: Portal, maxRows:
   }
   if (command.kind === "declare") {
     if (!command.hold && session.status === "I") fail(SqlState.noTransaction, "DECLARE CURSOR needs a transaction");
-    await describeStatement(connection, portal.statement);
+    await checkStatement(connection, portal.statement);
     const statement: Prepared = { ...portal.statement, command: { kind: "query", query: command.query } };
     session.bind(command.name, statement, portal.parameters, ["text"]).hold = command.hold;
     return complete("DECLARE CURSOR");

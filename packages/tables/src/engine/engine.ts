@@ -18,7 +18,7 @@ import { toSqlError } from "./errors.ts";
 import { planLines, withoutExplain } from "./explain.ts";
 import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest, RouteRequest } from "./messages.ts";
 import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
-import { checkArguments, expressionOf, paramsOf } from "./query-arguments.ts";
+import { checkArguments, expressionOf, paramsOf, refuseUnbound } from "./query-arguments.ts";
 import { type Mention, nameOf, referenceOf, route } from "./routing.ts";
 import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
 import { substituteSettings } from "./settings.ts";
@@ -122,12 +122,7 @@ export class Engine {
   async #takeParams(node: Mention, oids: number[], bindings?: Bindings): Promise<{ params?: string }> {
     const given = node.type === "TABLE_FUNCTION" ? node.function.arguments.splice(1) : [];
     if (given.length === 0) return {};
-    if (checkArguments(given) && bindings === undefined) {
-      const hint = "Describe the portal instead of the statement, or let the driver send the values as constants.";
-      fail(SqlState.indeterminateDatatype, "the columns of ringtide() are unknown until its values are bound", {
-        hint,
-      });
-    }
+    if (checkArguments(given) && bindings === undefined) refuseUnbound();
     const select = await this.#selectOf(given.map(expressionOf));
     const types = await parameterTypes(select, oids, (probe) => this.#probe(probe));
     const bound = substitute(select, (index) => {

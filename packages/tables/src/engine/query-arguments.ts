@@ -30,6 +30,15 @@ export function checkArguments(given: readonly QueryArgument[]): boolean {
   return hasParameters;
 }
 
+export function refuseUnbound(): never {
+  const message =
+    "the columns of ringtide() depend on its parameters, but the driver asks for them before it binds these";
+  const hint =
+    "Run SELECT set_config('my.value', $1, false) first, and pass current_setting('my.value') to ringtide(). " +
+    "Or use the parameter outside ringtide(), or a driver such as psycopg.";
+  return fail(SqlState.indeterminateDatatype, message, { hint });
+}
+
 /** `identifier(…)`, `field(…)` and `path(…)` are no functions of DuckDB. They only say that a text is a name. */
 function nameKindOf({ expression }: QueryArgument): string | undefined {
   const name = expression.class === "FUNCTION" && expression.arguments.length === 1 ? expression.function_name : "";

@@ -78,6 +78,18 @@ test("a path pattern in FROM gets a hint", async () => {
   await expect(run("SELECT * FROM root.plant.**")).rejects.toMatchObject({ state: "42P01", details });
 });
 
+test("ringtide() with a parameter cannot be described before Bind, and says what to do", async () => {
+  const details = { hint: expect.stringContaining("current_setting(") };
+  const described = run("SELECT * FROM ringtide('SELECT ?', $1)", {}, "describe");
+  await expect(described).rejects.toMatchObject({ state: "42P18", details });
+});
+
+test("field() marks a value of ringtide() as a name, and takes only a text", async () => {
+  const { references } = await run("SELECT 1 FROM ringtide('SELECT ?', field($1))", { values: ["Load (%)"] });
+  expect(references).toMatchObject([{ params: '[{"field":"Load (%)"}]' }]);
+  await expect(run("SELECT 1 FROM ringtide('SELECT ?', field(1))")).rejects.toThrow("field() takes a text");
+});
+
 test("a failure of any call fails its statement, and only that", async () => {
   const { calls } = await run("SELECT n FROM pumps", { batches: 2 });
   for (let cancelAt = 1; cancelAt <= calls; cancelAt++) {

@@ -44,6 +44,7 @@ interface Result {
   /** Binary values are in hexadecimal. */
   readonly rows: (string | null)[][];
   readonly notices: string[];
+  readonly references: object[];
   calls: number;
 }
 
@@ -54,12 +55,13 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
   const database = await openDatabase({ user: "o'neil", timeZone, memoryBytes: 2 ** 26 });
   const engine = new Engine(database, timeZone, (call) => answer(call));
   return async (sql, options = {}, kind = "execute") => {
-    const result: Result = { rows: [], notices: [], calls: 0 };
+    const result: Result = { rows: [], notices: [], references: [], calls: 0 };
     const reads: number[] = [];
     const resolved: (TestTable | undefined)[] = [];
     answer = (call) => {
       if (++result.calls === options.cancelAt) return { kind: "error", state: "57014", message: "", details: {} };
       if (call.kind === "resolve") {
+        result.references.push(call.reference);
         const given = options.tables?.find(
           ({ table }) => "name" in call.reference && table.name === call.reference.name,
         );
