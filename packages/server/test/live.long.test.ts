@@ -29,9 +29,9 @@ async function started(nodes = 1) {
   const calls = { nowMs: 0, inserted: () => {}, failed: () => {}, done: () => void counts.queries++ };
   const route = new LiveRoute({ clock, config, calls });
   /** Returns a function that reads the next event, as its name and data. */
-  const live = async (q = LAST, user = "", password = "") => {
+  const live = async (q = LAST, user = "", password = "", others = {}) => {
     const principal = await during(node.sessions.logIn({ user, password, from: "test:1", endpoint: "http" }));
-    const query = new URLSearchParams({ q, time_format: "ms" });
+    const query = new URLSearchParams({ q, time_format: "ms", ...others });
     const request = { query, signal: new AbortController().signal, header: (_) => undefined } as HttpRequest;
     const { body } = await during(route.handle(request, { node: node as unknown as ServingNode, principal }));
     const pieces = (body as AsyncIterable<string>)[Symbol.asyncIterator]();
@@ -84,6 +84,16 @@ describe.each(["live", "watch"] as const)("%s", (way) => {
     expect(await next()).toMatchObject(["error", { error: { code } }]);
     expect(await next()).toEqual(["end"]);
   });
+});
+
+it("/live binds `params` in each of its queries, and refuses a placeholder without a value", async () => {
+  const { live, sql } = await started();
+  const q = "SELECT LAST $name FROM root.p.d WHERE time >= $since";
+  const next = await live(q, "", "", { params: JSON.stringify({ name: { identifier: "a" }, since: 1 }) });
+  expect(await next()).toEqual(["snapshot", [row("a", 1, 1.5)]]);
+  await sql(insert("b", 2, "false"), insert("a", 2, 7));
+  expect(await next()).toEqual(["change", [row("a", 2, 7)]]);
+  await expect(live(q, "", "", { params: '{"since": 1}' })).rejects.toThrow("parameter $name");
 });
 
 it("/live runs no query for a stalled reader, skips what it missed, and sends comments while nothing changes", async () => {
