@@ -6,6 +6,7 @@ import {
   columnFromValues,
   DataType,
   encodeBlock,
+  isBlock,
   openBlock,
   rowsOf,
   timeAt,
@@ -68,6 +69,16 @@ describe("many versions of the same times", () => {
     const times = range(0, total);
     expect(seen).toEqual(descending ? times.toReversed() : times);
   });
+});
+
+it("a large block stays encoded if it overlaps no other and the request allows its rows", async () => {
+  const sources = [0, 10_000, 30_000, 35_000].map((first, at) => blockOf(at + 1, first, constants(1, 10_000, at)));
+  const wanted = [{ id: 1, type: DataType.DOUBLE }];
+  const request = { from: 0, to: 50_000, descending: false, targetRows: 4096, deletions: [], sources, wanted, pacer };
+  const batches = await Array.fromAsync(mergeSources({ ...request, maxAloneRows: 10_000 }));
+  expect(batches.filter(isBlock).map(({ rows }) => rows)).toEqual([10_000, 10_000]);
+  expect(batches.reduce((sum, { rows }) => sum + rows, 0)).toBe(35_000);
+  expect((await Array.fromAsync(mergeSources({ ...request, maxAloneRows: 9999 }))).some(isBlock)).toBe(false);
 });
 
 it("series that were written in separate blocks are merged in batches of some hundred rows", async () => {

@@ -2,7 +2,15 @@
 
 import { Pacer } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
-import { type ColumnBatch, columnFromValues, DataType, sliceBatch, timesFromBigints } from "@ringtide/tsfile";
+import {
+  blockBatch,
+  type ColumnBatch,
+  columnFromValues,
+  DataType,
+  encodeBlock,
+  sliceBatch,
+  timesFromBigints,
+} from "@ringtide/tsfile";
 import type { ResultShape } from "@ringtide/tsfile/text";
 import { type Table, tableFromIPC } from "@uwdata/flechette";
 import fc from "fast-check";
@@ -57,6 +65,19 @@ it("has the times, values and nulls of any batches", async () => {
       },
     ),
   );
+});
+
+it("has the values and nulls of small and large encoded blocks, which share their memory", async () => {
+  const values: (number | null)[] = [];
+  const blocks = [10, 40_000, 20, 30, 20_000, 20_000, 5].map((rows, block) => {
+    const times = Array.from({ length: rows }, (_, row) => BigInt(values.length + row));
+    const own = times.map((time) => (block === 5 || time % 3n === 0n ? null : Number(time) / 4));
+    for (const value of own) values.push(value);
+    const columns = [columnFromValues(DataType.DOUBLE, own)];
+    return blockBatch(encodeBlock({ rows, times: timesFromBigints(times), columns }));
+  });
+  const table = tableOf(await piecesOf({ hasTime: true, columns: [{ name: "v", type: "DOUBLE" }] }, blocks));
+  expect(table.children.map((column) => [...column])).toEqual([values.map((_, row) => BigInt(row)), values]);
 });
 
 it("ends each piece but the last inside a message", async () => {

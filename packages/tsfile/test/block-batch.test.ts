@@ -8,9 +8,13 @@ import {
   columnCountOf,
   columnFromValues,
   DataType,
+  DecodeBuffer,
+  decodedBytesOfBlock,
+  decodeInto,
   encodeBlock,
   hasFullColumn,
   isBlock,
+  selectFromBlock,
   sliceBatch,
   timesFromNumbers,
   typeAt,
@@ -43,6 +47,29 @@ it("a batch that is derived from it is not an encoded block", () => {
   for (const changed of [{ ...same, columns: columns.slice(1) }, sliceBatch(same, 0, 2)]) {
     expect(isBlock(changed)).toBe(false);
     expect(valuesIn(blockBatch(blockOf(changed)))).toEqual(valuesIn(changed));
+  }
+});
+
+it("a spread keeps its times and columns", () => {
+  expect({ ...blockBatch(encodeBlock(batch)) }).toMatchObject(batch);
+});
+
+it.each([[[1, 0]], [[1]]])("its columns %j are a block too", (places) => {
+  const expected = { ...batch, columns: places.map((at) => columnAt(batch, at)) };
+  const bytes = encodeBlock(expected);
+  const selected = selectFromBlock(blockBatch(encodeBlock(batch)), places) as ColumnBatch;
+  expect([isBlock(selected), blockOf(selected)]).toEqual([true, bytes]);
+  expect(decodedBytesOfBlock(selected)).toBe(decodedBytesOfBlock(blockBatch(bytes)));
+  expect(selected).toMatchObject(expected);
+});
+
+it("clearing the memory that it was decoded into does not change it", () => {
+  const whole = blockBatch(encodeBlock(batch));
+  const memory = new DecodeBuffer();
+  for (const same of [selectFromBlock(whole, [0, 1]) as ColumnBatch, whole]) {
+    expect(decodeInto(same, memory.allocate)).toEqual(batch);
+    memory.clear();
+    expect(same).toMatchObject(batch);
   }
 });
 

@@ -78,7 +78,9 @@ async function* scanRows(read: DeviceRead, era: EraSources): AsyncGenerator<Scan
   const { wanted, deletions } = device;
   const { signal, blocks, descending = false } = request;
   const targetRows = rowsOfWidth(limits.targetRows, wanted.length);
-  for await (const rows of mergeSources({ ...era, wanted, deletions, descending, targetRows, pacer, blocks })) {
+  const maxAloneRows = Math.min(limits.maxBatchRows, MAX_TARGETS * rowsOfWidth(limits.maxBatchRows, wanted.length));
+  const merge = { ...era, wanted, deletions, descending, targetRows, maxAloneRows, pacer, blocks };
+  for await (const rows of mergeSources(merge)) {
     signal.throwIfAborted();
     if (pacer.isDue) await pacer.pace();
     for (const batch of resultBatches(read, rows)) yield batch;

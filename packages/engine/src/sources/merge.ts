@@ -190,6 +190,8 @@ export interface MergeRequest {
   readonly descending: boolean;
   /** Small sources are accumulated until a batch has this many rows. */
   readonly targetRows: number;
+  /** A source that overlaps no other is not divided up to this many rows, because that would decode it. */
+  readonly maxAloneRows?: number;
   readonly pacer: Pacer;
   /** True when all rows will certainly be read. Read-ahead then starts at its maximum. */
   readonly readsAll?: boolean;
@@ -331,14 +333,15 @@ function countBefore(active: Active, horizon: number, descending: boolean): numb
  * next search starts with twice as many.
  */
 function limitCut(
-  { descending, targetRows }: MergeRequest,
+  { descending, targetRows, maxAloneRows = 0 }: MergeRequest,
   active: readonly Active[],
   horizon: number | undefined,
   pace: { share: number },
 ): number {
   const end = horizon ?? (descending ? -1 : Number.MAX_SAFE_INTEGER);
   const maxRows = targetRows * MAX_TARGETS;
-  if (active.reduce((rows, one) => rows + countBefore(one, end, descending), 0) <= maxRows) return end;
+  const rows = active.reduce((sum, one) => sum + countBefore(one, end, descending), 0);
+  if (rows <= maxRows || (active.length === 1 && rows <= maxAloneRows)) return end;
   const least = Math.max(1, Math.floor(maxRows / active.length));
   const most = Math.max(least, Math.floor(maxRows / active.reduce((width, one) => width + one.width, 0)));
   for (let share = Math.min(most, Math.max(least, pace.share * 2)); ; share = Math.max(least, share >>> 1)) {

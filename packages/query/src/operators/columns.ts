@@ -1,6 +1,14 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import { type AggregateName, entryOf } from "@ringtide/sql";
-import { areAllColumns, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
+import {
+  areAllColumns,
+  type ColumnBatch,
+  columnAt,
+  DataType,
+  emptyColumn,
+  SeriesType,
+  selectFromBlock,
+} from "@ringtide/tsfile";
 import { levelMatch, matcherOf } from "../expressions/matches.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import {
@@ -16,7 +24,7 @@ import {
   type Step,
   WHOLE,
 } from "../model.ts";
-import { filterPartitions, mapBatches, partitioned, withColumns } from "../partitions.ts";
+import { filterPartitions, isPartitioned, mapBatches, partitioned, withColumns } from "../partitions.ts";
 import { isExact, isFullPath } from "../series.ts";
 import { levelOfDevice, seriesKey } from "./aggregate-columns.ts";
 import type { StepContext } from "./context.ts";
@@ -193,12 +201,12 @@ function projectBatches(
   count: number,
 ): AsyncGenerator<ColumnBatch> {
   if (areAllColumns(places, count)) return batches;
-  return mapBatches(batches, (batch) =>
-    withColumns(
-      batch,
-      places.map((at) => columnAt(batch, at)),
-    ),
-  );
+  return mapBatches(batches, (batch) => {
+    const block = isPartitioned(batch) ? undefined : selectFromBlock(batch, places);
+    if (block !== undefined) return block;
+    const columns = places.map((at) => columnAt(batch, at));
+    return withColumns(batch, columns);
+  });
 }
 
 /** Applies SLIMIT and SOFFSET to the result columns. */

@@ -4,13 +4,18 @@ import { type Precision, printable, type RingtideError, utf8Bytes } from "@ringt
 import { isFixedOffset, offsetsOf } from "@ringtide/sql";
 import {
   type Column,
+  type ColumnBatch,
   concatColumns,
   countBits,
   DataType,
+  DecodeBuffer,
   daysOf,
   decodedBytesOf,
+  decodedBytesOfBlock,
+  decodeInto,
   hasBytes,
   type TimeVector,
+  wordsOf,
 } from "@ringtide/tsfile";
 import { headerOf, type ResultShape } from "@ringtide/tsfile/text";
 import * as arrow from "@uwdata/flechette";
@@ -56,29 +61,43 @@ export function arrowEncoding(shape: ResultShape, style: ResultStyle): ResultEnc
     contentType: "application/vnd.apache.arrow.stream",
     notes: () => [],
     async *pieces(batches, _, pacer) {
-      let parts: (readonly Column[])[] = [];
-      let rows = 0;
-      let bytes = 0;
+      // With new memory for each column, collecting the garbage would take longer than all other work.
+      const memory = new DecodeBuffer();
+      const pending: ColumnBatch[] = [];
+      let pendingBytes = 0;
       // The library writes whole streams, so only the first piece keeps the schema, and only the last the end.
       let start = 0;
+      const takePending = (): Uint8Array => {
+        const rows = pending.reduce((sum, batch) => sum + batch.rows, 0);
+        const parts = pending.splice(0).map((batch) => columnsOf(batch, shape, memory));
+        const stream = streamOf(sink, fields, parts, rows).subarray(start);
+        memory.clear();
+        pendingBytes = 0;
+        start = schemaBytes;
+        return stream;
+      };
       for await (const batch of batches) {
         if (pacer.isDue) await pacer.pace();
         if (batch.rows === 0) continue;
-        parts.push(shape.hasTime ? [timeColumn(batch.times as TimeVector), ...batch.columns] : batch.columns);
-        rows += batch.rows;
-        bytes += decodedBytesOf(batch);
-        if (bytes < RECORD_BYTES && parts.length * fields.length < RECORD_COLUMN_PARTS) continue;
-        yield streamOf(sink, fields, parts, rows).subarray(start, -LENGTH_BYTES);
-        start = schemaBytes;
-        parts = [];
-        rows = 0;
-        bytes = 0;
+        const bytes = decodedBytesOfBlock(batch) ?? decodedBytesOf(batch);
+        // Joining would copy the large batch.
+        if (bytes >= RECORD_BYTES && pending.length > 0) yield takePending().subarray(0, -LENGTH_BYTES);
+        pending.push(batch);
+        pendingBytes += bytes;
+        if (pendingBytes >= RECORD_BYTES || pending.length * fields.length >= RECORD_COLUMN_PARTS)
+          yield takePending().subarray(0, -LENGTH_BYTES);
       }
-      return streamOf(sink, fields, parts, rows).subarray(start);
+      return takePending();
     },
     failure: failureOf,
     cutsOnFailure: true,
   };
+}
+
+/** The result is valid until `memory` is cleared. */
+function columnsOf(batch: ColumnBatch, { hasTime }: ResultShape, memory: DecodeBuffer): readonly Column[] {
+  const { times, columns } = decodeInto(batch, memory.allocate);
+  return hasTime ? [timeColumn(times as TimeVector, memory), ...columns] : columns;
 }
 
 /** Continues the marker with a message that is shorter than it says, so that readers fail and people find the reason. */
@@ -161,9 +180,9 @@ function bitsOf(values: Uint8Array, rows: number): Uint8Array {
 }
 
 /** Adds 32-bit halves, which avoids a bigint for each row. */
-function timeColumn({ base, offsets }: TimeVector): Column {
-  const values = new BigInt64Array(offsets.length);
-  const halves = new Int32Array(values.buffer);
+function timeColumn({ base, offsets }: TimeVector, memory: DecodeBuffer): Column {
+  const values = memory.allocate(DataType.INT64, offsets.length).values as BigInt64Array;
+  const halves = wordsOf(values);
   const baseLow = Number(BigInt.asUintN(32, base));
   const baseHigh = Number(base >> 32n);
   for (let row = 0; row < offsets.length; row++) {

@@ -1,4 +1,5 @@
 import { assert, concatBytes, crc32c } from "@ringtide/common";
+import type { allocateValues } from "../columns.ts";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "../encoding/codes.ts";
 import type { Effort } from "../encoding/columns.ts";
 import { Source } from "../encoding/streams.ts";
@@ -54,8 +55,9 @@ interface BlockRows {
   type(column: number): DataType;
   /** The number of rows that have a value. */
   count(column: number): number;
-  times(): TimeVector;
-  column(column: number): Column;
+  decodedColumnBytes(column: number): number;
+  times(allocate?: typeof allocateValues): TimeVector;
+  column(column: number, allocate?: typeof allocateValues): Column;
 }
 
 /**
@@ -95,25 +97,30 @@ export class BlockPart implements BlockRows {
   count(column: number): number {
     return this.#header.count(this.#columns[column] as number);
   }
+  decodedColumnBytes(column: number): number {
+    return this.#header.decodedColumnBytes(this.#columns[column] as number);
+  }
 
   #source(piece: number, nameOf: () => string): Source {
     const bytes = this.#pieces[piece] as Uint8Array;
     return new Source(bytes).open(0, bytes.length, nameOf);
   }
 
-  times(): TimeVector {
+  times(allocate?: typeof allocateValues): TimeVector {
     return timesIn(
       this.#source(0, () => "its times"),
       this.#header,
+      allocate,
     );
   }
 
-  column(column: number): Column {
+  column(column: number, allocate?: typeof allocateValues): Column {
     const c = this.#columns[column] as number;
     return columnIn(
       this.#source(column + 1, () => this.#header.columnName(c)),
       this.#header,
       c,
+      allocate,
     );
   }
 
@@ -154,12 +161,27 @@ export function partOfBody(
   return new BlockPart(header, headerBytes, columns, [body.subarray(0, header.timeBytes), ...pieces]);
 }
 
-/**
- * A batch whose rows are still an encoded block. `times` and `columns` are getters, so `{ ...batch }` does not copy
- * them.
- */
+/** A batch whose rows are still an encoded block. Reading `times` or `columns` decodes them, and so does `{ ...batch }`. */
 class BlockBatch implements ColumnBatch {
+  /** A spread would omit getters of the class, and so make a batch without times. */
+  static readonly #GETTERS: PropertyDescriptorMap = {
+    times: {
+      enumerable: true,
+      get(this: BlockBatch) {
+        return this.#decodeTimes();
+      },
+    },
+    columns: {
+      enumerable: true,
+      get(this: BlockBatch) {
+        return this.#decodeColumns();
+      },
+    },
+  };
+
   readonly rows: number;
+  declare readonly times: TimeVector | undefined;
+  declare readonly columns: readonly Column[];
   readonly view: BlockRows;
   readonly #toBytes: () => Uint8Array;
   readonly #failed: (error: unknown) => unknown;
@@ -174,6 +196,7 @@ class BlockBatch implements ColumnBatch {
     this.#toBytes = toBytes;
     this.rows = view.rows;
     this.#failed = failed;
+    Object.defineProperties(this, BlockBatch.#GETTERS);
   }
 
   /** Returns another object for the same rows. What either of them decodes serves both. */
@@ -187,12 +210,12 @@ class BlockBatch implements ColumnBatch {
     return this.#decode(this.#toBytes);
   }
 
-  get times(): TimeVector | undefined {
+  #decodeTimes(): TimeVector | undefined {
     if (this.view.hasTimes) this.#decoded.times ??= this.#decode(() => this.view.times());
     return this.#decoded.times;
   }
 
-  get columns(): readonly Column[] {
+  #decodeColumns(): readonly Column[] {
     this.#columns ??= Array.from({ length: this.view.columnCount }, (_, i) => this.column(i));
     return this.#columns;
   }
@@ -201,6 +224,35 @@ class BlockBatch implements ColumnBatch {
   column(i: number): Column {
     this.#decoded.columns[i] ??= this.#decode(() => this.view.column(i));
     return this.#decoded.columns[i];
+  }
+
+  /** Keeps nothing that it decodes, because the caller may reuse that memory. */
+  decodeInto(allocate: typeof allocateValues): ColumnBatch {
+    const { rows, view } = this;
+    const { times, columns } = this.#decoded;
+    return this.#decode(() => ({
+      rows,
+      times: view.hasTimes ? (times ?? view.times(allocate)) : undefined,
+      columns: Array.from({ length: view.columnCount }, (_, i) => columns[i] ?? view.column(i, allocate)),
+    }));
+  }
+
+  select(columns: readonly number[]): BlockBatch {
+    const { view } = this;
+    const own = (column: number): number => columns[column] as number;
+    const selected: BlockRows = {
+      rows: view.rows,
+      hasTimes: view.hasTimes,
+      columnCount: columns.length,
+      decodedBytes: columns.reduce((bytes, c) => bytes + view.decodedColumnBytes(c), view.hasTimes ? 8 * view.rows : 0),
+      encoderVersion: view.encoderVersion,
+      type: (column) => view.type(own(column)),
+      count: (column) => view.count(own(column)),
+      decodedColumnBytes: (column) => view.decodedColumnBytes(own(column)),
+      times: (allocate) => this.#decoded.times ?? view.times(allocate),
+      column: (column, allocate) => this.#decoded.columns[own(column)] ?? view.column(own(column), allocate),
+    };
+    return new BlockBatch(selected, () => selectColumns(this.#toBytes(), columns), this.#failed);
   }
 
   #decode<T>(decode: () => T): T {
@@ -226,11 +278,25 @@ export function partBatch(part: BlockPart, failed: (error: unknown) => unknown):
   return new BlockBatch(part, () => part.toBytes(), failed);
 }
 
-/** Returns the same rows with more properties. Unlike a spread, it works for an encoded block, which stays encoded. */
+/** Returns the same rows with more properties. Unlike with a spread, an encoded block stays encoded. */
 export function extendBatch<T extends object>(batch: ColumnBatch, properties: T): ColumnBatch & T {
   const copy =
     batch instanceof BlockBatch ? batch.share() : { rows: batch.rows, times: batch.times, columns: batch.columns };
   return Object.assign(copy, properties);
+}
+
+/**
+ * Returns an encoded block with these columns of another, in this order. Undefined if the batch is no block, or if a
+ * column is repeated, which could exceed the limits of a block.
+ */
+export function selectFromBlock(batch: ColumnBatch, columns: readonly number[]): ColumnBatch | undefined {
+  const canSelect = batch instanceof BlockBatch && columns.length > 0 && new Set(columns).size === columns.length;
+  return canSelect ? batch.select(columns) : undefined;
+}
+
+/** Decodes an encoded block into memory from `allocate`. Any other batch is returned as it is. */
+export function decodeInto(batch: ColumnBatch, allocate: typeof allocateValues): ColumnBatch {
+  return batch instanceof BlockBatch ? batch.decodeInto(allocate) : batch;
 }
 
 /** True when the batch is still an encoded block. */

@@ -192,11 +192,12 @@ class OpenBlock extends HeaderFacts implements BlockView {
     return this.header.first(column);
   }
 
-  times(): TimeVector {
+  times(allocate?: typeof allocateValues): TimeVector {
     const { timeBytes, timeCrc } = this.header;
     return timesIn(
       this.#part(0, timeBytes, timeCrc, () => "its times"),
       this.header,
+      allocate,
     );
   }
 
@@ -219,11 +220,12 @@ class OpenBlock extends HeaderFacts implements BlockView {
 }
 
 /** Decodes a block's times. The source's window must be exactly their bytes. */
-export function timesIn(source: Source, header: BlockHeader): TimeVector {
+export function timesIn(source: Source, header: BlockHeader, allocate?: typeof allocateValues): TimeVector {
   const { base, rows, hasTimes, timeEncoding, firstTime, lastTime } = header;
   if (!hasTimes) throw malformed("it has no times");
   if (rows === 0) return { base, offsets: new Float64Array(0) };
-  return { base, offsets: decodeTimes(source, timeEncoding, rows, firstTime, lastTime) };
+  const offsets = allocate?.(DataType.DOUBLE, rows).values as Float64Array | undefined;
+  return { base, offsets: decodeTimes(source, timeEncoding, rows, firstTime, lastTime, offsets) };
 }
 
 /** Decodes column `i` of a block. The source's window must be exactly its bytes. */
