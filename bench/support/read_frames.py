@@ -9,6 +9,7 @@ step, ringtide, questdb, points, turns = sys.argv[1:]
 START_MS = 1_767_225_600_000
 # Two of the ten columns lack every tenth value.
 ROWS = math.ceil(float(points) / 9.8) + 1
+WARM_UP_READS = 5
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -41,43 +42,46 @@ def write():
 
 
 def get(url, **parameters):
-    return opener.open(f"{url}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}").read()
+    return opener.open(f"{url}?{urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)}")
 
 
 def from_questdb(path, **parameters):
     return get(questdb + path, query=f"SELECT timestamp, {', '.join(NAMES)} FROM m", **parameters)
 
 
-def to_pandas(table):
-    return table.to_pandas(types_mapper=pd.ArrowDtype)
+def download(response):
+    """Parquet cannot be read while it arrives. A buffer that is large enough spares the copy that `read()` makes."""
+    buffer = pa.allocate_buffer(160 * ROWS + 65_536)
+    size = response.readinto(memoryview(buffer).cast("B"))
+    assert size < buffer.size
+    return pa.BufferReader(buffer.slice(0, size))
 
 
 def parquet(codec):
-    options = {"compression_codec": codec} if codec else {}
-    fetch = lambda: from_questdb("/exp", fmt="parquet", **options)
-    return {
-        "pandas": lambda: to_pandas(pa.parquet.read_table(pa.BufferReader(fetch()))),
-        "Polars": lambda: pl.read_parquet(fetch()),
-    }
+    return from_questdb("/exp", fmt="parquet", **({"compression_codec": codec} if codec else {}))
 
 
 def from_arrow():
-    return get(f"{ringtide}/sql", q=f"SELECT {', '.join(NAMES)} FROM root.frames.m", format="arrow", zone="UTC")
+    """Reads as docs/python.md does."""
+    q = f"SELECT {', '.join(NAMES)} FROM root.frames.m"
+    return pa.ipc.open_stream(get(f"{ringtide}/sql", q=q, format="arrow", zone="UTC")).read_all()
 
 
-OURS = {
-    "pandas": lambda: to_pandas(pa.ipc.open_stream(from_arrow()).read_all()),
-    "Polars": lambda: pl.read_ipc_stream(from_arrow()),
+LIBRARIES = {"pandas": lambda table: table.to_pandas(types_mapper=pd.ArrowDtype), "Polars": pl.from_arrow}
+QUESTDB_TABLES = {
+    "CSV": lambda: pa.csv.read_csv(download(from_questdb("/exp"))),
+    "Parquet": lambda: pa.parquet.read_table(download(parquet(None))),
+    "Parquet, uncompressed": lambda: pa.parquet.read_table(download(parquet("uncompressed"))),
+    "Parquet, LZ4": lambda: pa.parquet.read_table(download(parquet("lz4_raw"))),
 }
-THEIRS = {
-    "CSV": {
-        "pandas": lambda: to_pandas(pa.csv.read_csv(pa.BufferReader(from_questdb("/exp")))),
-        "Polars": lambda: pl.read_csv(from_questdb("/exp"), try_parse_dates=True),
-    },
-    "Parquet": parquet(None),
-    "Parquet, uncompressed": parquet("uncompressed"),
-    "Parquet, LZ4": parquet("lz4_raw"),
-}
+
+
+def questdb_readers(library):
+    to_frame = LIBRARIES[library]
+    readers = {name: lambda table=table: to_frame(table()) for name, table in QUESTDB_TABLES.items()}
+    if library == "Polars":
+        readers["Parquet, uncompressed, without pyarrow"] = lambda: pl.read_parquet(parquet("uncompressed").read())
+    return readers
 
 
 def check(frame, has_exact_types):
@@ -102,19 +106,20 @@ def read():
     say = lambda text: print(text, file=sys.stderr)
     say(f"{sum(len(column) - column.null_count for column in TABLE.columns[1:])} points in {ROWS} rows")
     start = time.perf_counter()
-    json.loads(from_questdb("/exec"))
+    json.load(from_questdb("/exec"))
     json_ms = 1000 * (time.perf_counter() - start)
     say(f"QuestDB, JSON, only parsed: {json_ms:.0f} ms")
     figures = []
-    for library, ours in OURS.items():
-        # The trials also warm up both sides.
-        trials = {name: min(timed_ms(readers[library]) for _ in range(2)) for name, readers in THEIRS.items()}
+    for library, to_frame in LIBRARIES.items():
+        readers = questdb_readers(library)
+        trials = {name: min(timed_ms(reader) for _ in range(2)) for name, reader in readers.items()}
         say(f"QuestDB, {library}: " + "; ".join(f"{name} {ms:.0f} ms" for name, ms in trials.items()))
         fastest = min(trials, key=trials.get)
         assert trials[fastest] < json_ms
-        for _ in range(2):
-            timed_ms(ours, True)
-        sides = [("ours", lambda: timed_ms(ours, True)), ("theirs", lambda: timed_ms(THEIRS[fastest][library]))]
+        ours = lambda: to_frame(from_arrow())
+        sides = [("ours", lambda: timed_ms(ours, True)), ("theirs", lambda: timed_ms(readers[fastest]))]
+        for _, run in sides * WARM_UP_READS:
+            run()
         rounds = [{side: run() for side, run in sides[:: 1 - turn % 2 * 2]} for turn in range(int(turns))]
         figures.append({"name": f"{library}, ms (QuestDB: {fastest})", "isBetter": "lower", "turns": rounds})
     say("every frame has the values and nulls that were written, and Ringtide's have their types")

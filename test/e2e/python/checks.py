@@ -1,5 +1,5 @@
 """Continues the examples of docs/python.md, whose names it uses."""
-import datetime, http.client, math, urllib.parse
+import datetime, http.client, math, urllib.parse, urllib3
 
 
 def pandas_of(stream):
@@ -8,13 +8,13 @@ def pandas_of(stream):
 
 def check_page():
     expected = {"Time": list(times), "site": ["s07"] * 3, "PM2.5": [11.5, None, 14.0], "cars": [3, 4, 5]}
-    for table in [pa.Table.from_pandas(pandas_of(result)), pl.read_ipc_stream(result).to_arrow()]:
+    for table in [pa.Table.from_pandas(result.to_pandas(types_mapper=pd.ArrowDtype)), pl.from_arrow(result).to_arrow()]:
         assert {name.strip('"'): values for name, values in table.to_pydict().items()} == expected, table
     assert list(rows["cars"]) == ["3", "4", "5"], rows
     awkward = pd.DataFrame({"Load (%)": [1.5], "rh%": [2.5], "a:b": [3.5]}, index=times[:1])
     with InfluxDBClient(URL, token=TOKEN, org="-") as client:
         client.write_api(SYNCHRONOUS).write("city", record=awkward, data_frame_measurement_name="odd")
-    found = pl.read_ipc_stream(sql("SELECT $f FROM root.city.odd", f=[{"field": name} for name in awkward]))
+    found = pl.from_arrow(sql("SELECT $f FROM root.city.odd", f=[{"field": name} for name in awkward]))
     assert found.row(0)[1:] == (1.5, 2.5, 3.5), found
 
 
@@ -60,7 +60,7 @@ def check_types():
         assert plain(of_polars[path].to_list()) == plain(values), name
 
     sql("INSERT INTO root.types.d(time, DOUBLE) VALUES (3, $v)", v={"float": "NaN"})
-    twice = pl.read_ipc_stream(sql("SELECT DOUBLE, DOUBLE FROM root.types.d WHERE time = 3"))
+    twice = pl.from_arrow(sql("SELECT DOUBLE, DOUBLE FROM root.types.d WHERE time = 3"))
     assert twice.width == 3 and math.isnan(twice.row(0)[2]), twice
 
 
@@ -105,6 +105,14 @@ def check_incomplete_result():
     # A node that dies sends no reason.
     assert_refused(stream[: reason - 4])
     assert_refused(stream[: reason - 1000])
+
+    with post("/sql?format=arrow", data=q, stream=True) as response:
+        sql("KILL QUERY")
+        try:
+            pa.ipc.open_stream(response.raw).read_all()
+        except (pa.ArrowException, OSError, urllib3.exceptions.ProtocolError):
+            return
+    raise AssertionError("pyarrow took an incomplete result from the connection")
 
 
 for check in [check_page, check_types, check_other_results, check_incomplete_result]:
