@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { asRingtideError, type Net, nullLogger, RingtideError } from "@ringtide/common";
+import { asRingtideError, isToken, type Net, nullLogger, RingtideError } from "@ringtide/common";
 import { createMetrics, holdingClock, readPasswordFile, readTls } from "@ringtide/common/node";
 import { type ClientTls, createNet } from "@ringtide/rpc";
 
@@ -37,7 +37,10 @@ export function tlsOf({ tls, tlsCa, tlsUnverified }: CallerConfig, home: string)
 export function credentialsOf({ user, passwordFile }: CallerConfig, home: string) {
   const passwordOf = () =>
     passwordFile === "" ? (process.env["RINGTIDE_PASSWORD"] ?? "") : readPasswordFile(resolve(home, passwordFile));
-  const read = () => (user === "" ? undefined : { user, password: passwordOf() });
+  const read = () => {
+    const password = passwordOf();
+    return user === "" && !isToken(password) ? undefined : { user, password };
+  };
   try {
     read();
   } catch (thrown) {
