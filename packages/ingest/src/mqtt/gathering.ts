@@ -43,13 +43,30 @@ export interface SparkplugMessage {
   readonly times: bigint[];
 }
 
-/** The rows of a message whose `last_seen` may be that of an earlier message, which this node has not seen. */
+/** The rows of a message whose `last_seen` may be that of an earlier message, which this node has not seen, or that follows one. */
 export interface StaleRows {
   readonly reading: Reading;
   readonly path: string;
-  readonly stated: bigint;
+  readonly placement: Placement;
   readonly fromRow: number;
   readonly toRow: number;
+}
+
+/** The time of such a message. It is provisional until `stored` is set. */
+export interface Placement {
+  readonly stated: bigint;
+  readonly checksum: number;
+  /** False if only the time of the previous message is in doubt. */
+  readonly isLate: boolean;
+  /** The previous message of the path, if its time was provisional when this one arrived. */
+  previous: Placement | undefined;
+  time: bigint;
+  stored: readonly StoredRow[] | undefined;
+}
+
+export interface StoredRow {
+  readonly time: bigint;
+  readonly values: ReadonlyMap<string | undefined, unknown>;
 }
 
 /** Rejects the message, or a part of it, and names its topic. */

@@ -145,7 +145,8 @@ export class TopicValues {
     if (into.batch.rows === fromRow && value === undefined && hasOnlyTaken(json))
       into.adjusted("valueSkipped", 1, `${path} has no values`);
     const { batch, undecided } = into;
-    if (seen?.isStale) into.stale.push({ reading, path, stated: BigInt(time), fromRow, toRow: batch.rows });
+    if (seen?.placement !== undefined)
+      into.stale.push({ reading, path, placement: seen.placement, fromRow, toRow: batch.rows });
     this.#collisions.resolve(
       { json, path, batch, fromRow, toRow: batch.rows, undecided, isArrival: ownTime === undefined },
       reading,

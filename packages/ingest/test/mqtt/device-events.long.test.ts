@@ -304,3 +304,37 @@ it.each([
   await client.ask(publish(`zigbee2mqtt/${device}`, JSON.stringify({ state: "ON", last_seen })));
   expect((await plant.points(`zigbee2mqtt.${device}`))["state"]?.map(([, state]) => state)).toEqual(states);
 });
+
+it.each([
+  ["in one write", 0],
+  ["while the first is checked", 0.01],
+])("after a restart, messages that repeat a stored last_seen keep their order %s", async (_, pauseMs) => {
+  const device = `dimmer${pauseMs * 100}`;
+  const last_seen = plant.wallMs;
+  await plant.send(`zigbee2mqtt/${device}`, { level: 1, last_seen });
+  for (const dup of [false, true]) {
+    await plant.node.cluster.run(10_000);
+    plant.node.restartListener();
+    const client = await plant.node.connect();
+    for (const [i, level] of [2, 2, 1, 3].entries()) {
+      client.send(publish(`zigbee2mqtt/${device}`, JSON.stringify({ level, last_seen }), { dup, messageId: i + 1 }));
+      if (pauseMs > 0) await plant.node.cluster.run(pauseMs);
+    }
+    await client.take(4);
+    expect(await secondsOf(device, "level", last_seen)).toEqual([0, 1, 10, 2, 10, 1, 10, 3]);
+  }
+});
+
+it("after a restart, a motion follows the timeout before it in the same write", async () => {
+  const startMs = plant.wallMs;
+  await plant.send("zigbee2mqtt/porch", { occupancy: true, last_seen: startMs });
+  await plant.node.cluster.run(10_000);
+  plant.node.restartListener();
+  const client = await plant.node.connect();
+  client.send(
+    publish("zigbee2mqtt/porch", JSON.stringify({ occupancy: false, last_seen: startMs })),
+    publish("zigbee2mqtt/porch", JSON.stringify({ occupancy: true, last_seen: startMs + 9900 }), { messageId: 2 }),
+  );
+  await client.take(2);
+  expect(await secondsOf("porch", "occupancy", startMs)).toEqual([0, true, 10, false, 10, true]);
+});
