@@ -26,10 +26,12 @@ const { values: flags } = parseArgs({
     only: { type: "string" },
     profile: { type: "string" },
     turns: { type: "string", default: "3" },
+    units: { type: "boolean", default: false },
   },
 });
 const turns = countOf("turns", flags.turns);
 const cpuMs = countOf("cpu-ms", flags["cpu-ms"]);
+const UNIT = flags.units ? { properties: { engUnit: { text: "bar" } } } : {};
 
 /** Makes the messages of a fleet in both formats, and counts their points. */
 class Readings {
@@ -47,7 +49,7 @@ class Readings {
     for (let edge = 0; edge < this.#fleet.edgeNodes; edge++) {
       messages.push(this.#sparkplug(`NBIRTH/e${edge}`, edge, []));
       for (let device = 0; device < this.#fleet.devices; device++) {
-        const metrics = METRICS.map((name, i) => ({ name, alias: 10 * device + i, type: "Float", float: i }));
+        const metrics = METRICS.map((name, i) => ({ name, alias: 10 * device + i, type: "Float", float: i, ...UNIT }));
         messages.push(this.#sparkplug(`DBIRTH/e${edge}/d${device}`, edge, metrics));
       }
     }
@@ -87,7 +89,13 @@ async function compare(cluster: WatchedCluster, fleet: Fleet): Promise<void> {
   let mqtt = await Publisher.connect(portOf(cluster, "mqtt"));
   const cpuMsOf = (leastMs: number, next: () => readonly Message[]) =>
     cpuMsPerCall(cluster.pids, leastMs, () => mqtt.publish(next()));
-  const birthMs = await cpuMsOf(0, () => readings.births());
+  let birthMs = 0;
+  const sendBirths = async (): Promise<void> => {
+    birthMs = await cpuMsOf(0, () => readings.births());
+  };
+  await (flags.profile === undefined
+    ? sendBirths()
+    : cluster.profile(flags.profile, `${fleet.name}-births`, sendBirths));
   const firstJsonMs = await cpuMsOf(0, () => readings.next("JSON"));
   const nsPerPoint = { JSON: [] as number[], Sparkplug: [] as number[] };
   // The first turn warms up.

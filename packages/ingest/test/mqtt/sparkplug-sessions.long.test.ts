@@ -331,3 +331,19 @@ it.each(seeds(amount(3, 30)))(
     expect(_available).not.toContain(false);
   },
 );
+
+it("the first birth of an edge node does not read the births of the others", async () => {
+  const { node: own } = await Plant.start(3, { default_replica_num: "1" });
+  // In virtual time, only the network makes a read take longer.
+  const msToRead = async (): Promise<number> => {
+    const startMs = own.nowMs;
+    for (let i = 0; i < 10; i++)
+      await own.run(own.host.serving().sessions.attributesIn("root.mqtt.sparkplug_births.Plant.new"));
+    return own.nowMs - startMs;
+  };
+  await (await Edge.connect(own, "first")).send("NBIRTH");
+  const aloneMs = await msToRead();
+  const metrics = defining(...Array.from({ length: 200 }, (_, i) => String(i).padEnd(1000, "x")));
+  for (let i = 0; i < 8; i++) await (await Edge.connect(own, `other${i}`)).send("NBIRTH", metrics);
+  expect(await msToRead()).toBeLessThan(1.5 * aloneMs);
+});

@@ -4,6 +4,7 @@ import {
   executeQuery,
   findMeasurements,
   findNamedSeries,
+  OWN_RULES,
   type QueryCluster,
   type QueryOptions,
   type QueryStatement,
@@ -18,6 +19,8 @@ export type SearchOptions = Pick<
 >;
 
 const NOWHERE = { offset: 0, length: 0 };
+/** Nobody reads the notes of a search. The one on an empty result lists hundreds of series from every group. */
+const RULES = { ...OWN_RULES, hasNotes: false };
 
 /** Builds a query for the devices that use the template (default: any) and match the pattern (default: all). */
 export function devicesUsing(
@@ -71,7 +74,9 @@ export async function* rowsFound(
   const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
-    const { batches } = await cluster.data.read(how, (view) => executeQuery(statement, view, options));
+    const { batches } = await cluster.data.read(how, (view) =>
+      executeQuery(statement, view, { ...options, rules: RULES }),
+    );
     for await (const batch of batches) {
       deadline.pause();
       yield batch;
