@@ -46,6 +46,8 @@ const FEATURES = {
   subscriptions: 7,
   /** InfluxQL reads the databases of sites, and the meta group keeps the contacts and default policies of sync sources. */
   sites: 7,
+  /** One entry gives a device the units of a Sparkplug birth, and those do not keep it from expiring. */
+  birthUnits: 7,
 } as const;
 
 /** Features that change the effect of an entry of the meta log. The log of an earlier release replays without them. */

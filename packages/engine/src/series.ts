@@ -127,6 +127,8 @@ export interface EmptyDevicesRequest {
   readonly cutoffOf: (device: string) => bigint | undefined;
   /** The ids of the cluster's change feeds. A feed that the group does not know yet lacks everything. */
   readonly feeds: readonly number[];
+  /** Also finds devices that have the units of a birth. Requires the feature `birthUnits`: earlier replicas keep those. */
+  readonly takesBirthUnits?: boolean;
 }
 
 /** Devices for one `expireDevices` command. A device that is created again gets another id. */

@@ -79,7 +79,18 @@ export type Alteration =
   | { readonly kind: "addTags" | "addAttributes"; readonly pairs: Pairs }
   /** Adds or overwrites the given properties. */
   | ({ readonly kind: "upsert" } & Omit<SeriesProperties, "settings">)
-  | DeviceAlteration;
+  | DeviceAlteration
+  | BirthUnits;
+
+/**
+ * Gives series of the named series' device the units of a Sparkplug birth; see `withBirthUnit`. Missing series are
+ * skipped. The outcome counts the changed series. Requires the feature `birthUnits`.
+ */
+export interface BirthUnits {
+  readonly kind: "birthUnits";
+  /** By measurement. */
+  readonly pairs: Pairs;
+}
 
 /**
  * Changes the device of the named series, which need not exist itself. The outcome counts the changed series. Keys are

@@ -50,6 +50,18 @@ describe("the search for empty devices", () => {
     expect(await emptyPaths(host)).toEqual([OLD, "root.sg.unused"]);
   });
 
+  it("finds a device with the units of a birth only on request, because earlier replicas would keep it", async () => {
+    const host = await start();
+    create(host, `${OLD}.s`);
+    const alteration = { kind: "birthUnits", pairs: new Map([["s", "bar"]]) } as const;
+    expect(host.apply({ kind: "alterSeries", path: `${OLD}.s`, alteration })).toEqual({ ok: true, affected: 1 });
+    await host.flushMemtable();
+    await host.restart();
+    expect(await emptyPaths(host)).toEqual([]);
+    const search = host.engine.findEmptyDevices({ cutoffOf: () => CUTOFF, feeds: [], takesBirthUnits: true });
+    expect(await collect(search)).toMatchObject([{ devices: [{ path: OLD }] }]);
+  });
+
   it("leaves out devices in a file that a feed lacks", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 1, OLD));

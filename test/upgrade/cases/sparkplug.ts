@@ -17,7 +17,11 @@ async function stored(session: Session): Promise<unknown[]> {
   return (await (await session.execute(`SELECT level FROM ${EDGE}`)).toArray()).map(({ values }) => values[0]);
 }
 
-/** Births are stored with commands that the release has, so an upgraded node takes Sparkplug at once. */
+async function attributes(session: Session): Promise<unknown> {
+  return (await (await session.execute(`SHOW TIMESERIES ${EDGE}.level`)).toArray())[0]?.values[7];
+}
+
+/** Births are stored with commands that the release has, so an upgraded node takes Sparkplug at once. Units wait. */
 export const SPARKPLUG: UpgradeCase = {
   name: "sparkplug",
   async whileMixed({ session, first }) {
@@ -25,9 +29,11 @@ export const SPARKPLUG: UpgradeCase = {
     await send(first, "NBIRTH", 0, { name: "level", alias: 7, type: "Int8", int: 1, properties });
     await send(first, "NDATA", 1, { alias: 7, int: 254 });
     expect(await stored(session)).toEqual([1n, -2n]);
+    expect(await attributes(session)).toBeNull();
   },
   async after({ session, last }) {
     await send(last, "NDATA", 2, { alias: 7, int: 3 });
     expect(await stored(session)).toEqual([1n, -2n, 3n]);
+    expect(await attributes(session)).toBe('{"sparkplug_unit":"m","unit":"m"}');
   },
 };

@@ -1,4 +1,4 @@
-import { type Counter, type GroupNumber, groupName, nearestTtlFinder } from "@ringtide/common";
+import { type Counter, type GroupNumber, groupName, nearestTtlFinder, supports } from "@ringtide/common";
 import { type Expired, encodeCommand, later, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
@@ -10,6 +10,7 @@ export interface SeriesExpiryParts extends TaskPorts {
   readonly intervalMs: number;
   readonly storage: () => ReplicaStorage;
   readonly metaState: {
+    readonly clusterVersion?: number;
     readonly isReadOnly: boolean;
     readonly feeds: readonly { readonly id: number }[];
     /** True if any storage group has EXPIRE_SERIES. */
@@ -91,10 +92,11 @@ export class SeriesExpiry extends PeriodicTask {
     const found = new Set<number>();
     const removed = { devices: 0, series: 0, example: "" };
     const feeds = metaState.feeds.map(({ id }) => id);
+    const takesBirthUnits = supports(metaState, "birthUnits");
     const maxTime = cutoffs.map(({ from }) => from).reduce(later);
     const unread = await this.#parts.unreadRows(maxTime);
     try {
-      for await (const { devices, flushIndex } of storage.findEmptyDevices({ cutoffOf, feeds })) {
+      for await (const { devices, flushIndex } of storage.findEmptyDevices({ cutoffOf, feeds, takesBirthUnits })) {
         // A new feed may need the rows, and a snapshot or split replaces the storage.
         if (!this.#isOn || storage !== this.#parts.storage() || metaState.feeds.some(({ id }) => !feeds.includes(id)))
           break;

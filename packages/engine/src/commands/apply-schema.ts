@@ -3,12 +3,14 @@ import type {
   AlterSeriesCommand,
   DeviceAlteration,
   EnsureSeriesCommand,
+  Pairs,
   SeriesDefinition,
   SeriesProperties,
 } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
+import { withBirthUnit } from "../schema/birth-units.ts";
 import { aliasExists, Creations, type NamingRules } from "../schema/creations.ts";
-import { withInherited } from "../schema/device-pairs.ts";
+import { fitsLimit, withInherited } from "../schema/device-pairs.ts";
 import { altered, alteredByDevice, checkSize } from "./properties.ts";
 
 export function createSeries(
@@ -76,6 +78,7 @@ export function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
 export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand, isTracked: boolean): number {
   const names = splitSeries(path);
   if (alteration.kind === "device") return alterDevice(state, names.device, alteration, isTracked);
+  if (alteration.kind === "birthUnits") return setBirthUnits(state, names.device, alteration.pairs, isTracked);
   const device = state.schema.device(names.device);
   const series = device?.find(names.measurement);
   if (device === undefined || series === undefined)
@@ -104,4 +107,19 @@ function alterDevice(state: ReplicaState, path: string, alteration: DeviceAltera
   for (const { series, properties } of changes) checkSize(`${path}.${series.measurement}`, properties);
   for (const { series, properties } of changes) state.changeSeries(device, series, properties, isTracked);
   return changes.length;
+}
+
+/** A series whose properties have no room for its unit keeps them as they are. */
+function setBirthUnits(state: ReplicaState, path: string, units: Pairs, isTracked: boolean): number {
+  const device = state.schema.device(path);
+  let changed = 0;
+  for (const [measurement, unit] of units) {
+    const series = device?.find(measurement) ?? device?.findByAlias(measurement);
+    if (device === undefined || series === undefined) continue;
+    const properties = withBirthUnit(series, unit);
+    if (areSame(series, properties) || !fitsLimit(properties)) continue;
+    state.changeSeries(device, series, properties, isTracked);
+    changed++;
+  }
+  return changed;
 }

@@ -46,6 +46,7 @@ const ALTERATIONS: readonly Alteration["kind"][] = [
   "addAttributes",
   "upsert",
   "device",
+  "birthUnits",
 ];
 const DEVICE_MODES: readonly DeviceAlteration["mode"][] = ["replace", "addMissing", "deviceOnly"];
 
@@ -70,6 +71,7 @@ export function writeAlteration(writer: ByteWriter, alteration: Alteration): voi
     case "set":
     case "addTags":
     case "addAttributes":
+    case "birthUnits":
       writePairs(writer, alteration.pairs);
       break;
   }
@@ -94,6 +96,7 @@ export function readAlteration(reader: ByteReader): Alteration {
     case "set":
     case "addTags":
     case "addAttributes":
+    case "birthUnits":
       return { kind, pairs: readPairs(reader) };
   }
 }

@@ -41,7 +41,7 @@ export async function* findEmptyDevices(replica: Replica, request: EmptyDevicesR
       const after = Math.min(examined.at(-1)?.record.order ?? 0, deliveredIndex(state, request));
       const unexamined = files.list.filter(({ record }) => record.order > after);
       const devices = empty.filter(
-        (device) => isIdle(replica, device) && !unexamined.some((file) => file.mayHave(device.id)),
+        (device) => isIdle(replica, device, request) && !unexamined.some((file) => file.mayHave(device.id)),
       );
       if (devices.length > 0)
         yield { devices: devices.map(({ id, path }) => ({ id, path })), flushIndex: state.flushIndex };
@@ -59,20 +59,24 @@ function deliveredIndex({ feeds: { list } }: ReplicaState, { feeds }: EmptyDevic
 }
 
 /** True if the device has no rows in memory, and `apply` would remove it now. */
-function isIdle({ state, flushing }: Replica, device: Device): boolean {
-  if (device.isGone || !state.mayExpire(device)) return false;
+function isIdle(
+  { state, flushing }: Replica,
+  device: Device,
+  { takesBirthUnits = false }: EmptyDevicesRequest,
+): boolean {
+  if (device.isGone || (device.hasProperties && !takesBirthUnits) || !state.mayExpire(device)) return false;
   return flushing().every((memtable) => !memtable.has(device.id));
 }
 
 /** Returns the devices that cannot be ruled out without a read, in the order of the files. */
-async function candidatesOf(replica: Replica, { cutoffOf }: EmptyDevicesRequest, pacer: Pacer): Promise<Candidate[]> {
+async function candidatesOf(replica: Replica, request: EmptyDevicesRequest, pacer: Pacer): Promise<Candidate[]> {
   const candidates: Candidate[] = [];
   for (const device of replica.state.schema.devicesBelow("")) {
     if (pacer.isDue) await pacer.pace();
-    const cutoff = cutoffOf(device.path);
+    const cutoff = request.cutoffOf(device.path);
     if (cutoff === undefined) continue;
     const isLive = replica.files.list.findLast((file) => file.minTime >= cutoff && file.mayHave(device.id));
-    if (isLive === undefined && isIdle(replica, device)) candidates.push({ device, cutoff });
+    if (isLive === undefined && isIdle(replica, device, request)) candidates.push({ device, cutoff });
   }
   const keys = Float64Array.from(candidates, ({ device }) => device.slot * 2 ** 32 + device.id);
   return Array.from(await positionsInOrder(keys, pacer), (at) => candidates[at] as Candidate);

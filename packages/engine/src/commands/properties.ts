@@ -1,5 +1,5 @@
 import { isNode, RingtideError, splitSeries } from "@ringtide/common";
-import type { Alteration, DeviceAlteration, Pairs, SeriesProperties } from "../api.ts";
+import type { Alteration, BirthUnits, DeviceAlteration, Pairs, SeriesProperties } from "../api.ts";
 import { fitsLimit, MAX_PROPERTY_BYTES, sizeOf, withInherited, withoutKeys } from "../schema/device-pairs.ts";
 
 /** Throws PROPERTY_INVALID if the properties are too large. */
@@ -36,7 +36,7 @@ export function shown(key: string): string {
 export function altered(
   path: string,
   old: SeriesProperties,
-  alteration: Exclude<Alteration, DeviceAlteration>,
+  alteration: Exclude<Alteration, DeviceAlteration | BirthUnits>,
 ): SeriesProperties {
   const [tags, attributes] = [new Map(old.tags), new Map(old.attributes)];
   const holderOf = (key: string) => {

@@ -5,6 +5,7 @@ import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
 import { type PropertyHistory, pruned, recordChange } from "../property-history.ts";
+import { hasOnlyBirthUnit } from "../schema/birth-units.ts";
 import { type Creations, shownFormat } from "../schema/creations.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
@@ -316,9 +317,10 @@ export class ReplicaState {
     return this.#flushIndex;
   }
 
-  /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
+  /** True if nothing has happened to the device since the last FLUSH, and removing it would lose nothing that a user has set. */
   mayExpire(device: Device): boolean {
-    if (device.isChanged || !this.isPlain(device)) return false;
+    if (device.isChanged || device.isAligned || device.template !== undefined) return false;
+    if (device.hasProperties && !device.series().every(hasOnlyBirthUnit)) return false;
     return !this.#memtable.has(device.id);
   }
 

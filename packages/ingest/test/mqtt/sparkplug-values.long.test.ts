@@ -131,7 +131,8 @@ it.each(["Motor/Oil temp", "a.b", "*", "**", 'say "hi"', "x:y", "50%", "time", "
     await send("DDATA", 2, { alias: 1, int: 2 });
     expect(plant.said()).toEqual({});
     const { rows } = await plant.node.sql("SHOW TIMESERIES root.mqtt.*.*.*.*");
-    const [path] = rows.find(({ values }) => values.includes(JSON.stringify({ unit: id })))?.values ?? [];
+    const [path] =
+      rows.find(({ values }) => values.includes(JSON.stringify({ sparkplug_unit: id, unit: id })))?.values ?? [];
     const points = await plant.node.sql(`SELECT * FROM ${splitSeries(String(path)).device}`);
     const column = points.columns.findIndex((one) => one.name === path);
     expect(points.rows.map(({ values }) => values[column])).toEqual([1n, 2n]);
@@ -152,11 +153,54 @@ it("flags null and bad values from the first one on, and sets a unit once its se
     y: [1],
     _available: [true],
   });
-  const attributes = async () => (await plant.node.sql(`SHOW TIMESERIES ${edge.path}.x`)).rows[0]?.values[7];
-  expect(await attributes()).toBe('{"unit":"°C"}');
+  expect(await unitsBelow(plant, edge.path)).toEqual({ x: "°C" });
   await plant.node.sql(`ALTER TIMESERIES ${edge.path}.x UPSERT ATTRIBUTES(unit='mine')`);
   await edge.send("NBIRTH", [{ ...born, isNull: false, double: 4 }]);
-  expect(await attributes()).toBe('{"unit":"mine"}');
+  expect(await unitsBelow(plant, edge.path)).toEqual({ x: "mine" });
+});
+
+/** Returns the attribute `unit` of the series that have one, by their relative paths. */
+async function unitsBelow({ node }: Plant, path: string): Promise<Record<string, string>> {
+  const { rows } = await node.sql(`SHOW TIMESERIES ${path}.**`);
+  const units = rows.map(({ values }) => [
+    String(values[0]).slice(path.length + 1),
+    JSON.parse(String(values[7] ?? "{}")).unit,
+  ]);
+  return Object.fromEntries(units.filter(([, unit]) => unit !== undefined));
+}
+
+function withUnit(name: string, text: string): SentMetric {
+  return { name, type: "Double", double: 1, properties: { engUnit: { text } } };
+}
+
+it("a birth changes only the units that a birth has set", async () => {
+  const edge = await newEdge("units");
+  const beBorn = (unit: string) =>
+    edge.send(
+      "NBIRTH",
+      ["sent", "before", "tagged", "changed", "dropped"].map((name) => withUnit(name, unit)),
+    );
+  await plant.node.sql(`CREATE TIMESERIES ${edge.path}.before WITH DATATYPE=DOUBLE ATTRIBUTES(unit='mine')`);
+  await plant.node.sql(`CREATE TIMESERIES ${edge.path}.tagged WITH DATATYPE=DOUBLE TAGS(unit='mine')`);
+  await beBorn("bar");
+  expect(await unitsBelow(plant, edge.path)).toEqual({ sent: "bar", before: "mine", changed: "bar", dropped: "bar" });
+  await plant.node.sql(`ALTER TIMESERIES ${edge.path}.changed SET unit='mine'`);
+  await plant.node.sql(`ALTER TIMESERIES ${edge.path}.dropped DROP unit`);
+  await beBorn("kPa");
+  expect(await unitsBelow(plant, edge.path)).toEqual({ sent: "kPa", before: "mine", changed: "mine" });
+});
+
+it("a device expires unless an operator has set a unit, and gets its units back with its next value", async () => {
+  const own = await Plant.start(1, { expiry_interval_ms: "1000" });
+  await own.node.sql("CREATE DATABASE root.mqtt WITH TTL=5s, EXPIRE_SERIES=true");
+  const edge = await Edge.connect(own.node, "aging");
+  await edge.send("NBIRTH");
+  for (const device of ["plain", "edited"]) await edge.send(`DBIRTH/${device}`, [withUnit("x", "bar")]);
+  await own.node.sql(`ALTER TIMESERIES ${edge.path}.device:edited.x SET unit='mine'`);
+  await own.node.cluster.run(30_000);
+  expect(await unitsBelow(own, edge.path)).toEqual({ "device:edited.x": "mine" });
+  await edge.send("DDATA/plain", [{ name: "x", double: 2 }]);
+  expect(await unitsBelow(own, edge.path)).toEqual({ "device:edited.x": "mine", "device:plain.x": "bar" });
 });
 
 it("replaces a timestamp that is not in milliseconds, and converts the others to the cluster's precision", async () => {

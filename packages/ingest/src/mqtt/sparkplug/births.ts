@@ -20,6 +20,7 @@ export class Definitions {
   /** When the aliases and types took effect, by the edge node's clock. 0 if no others are known to have come before. */
   readonly sinceMs: number;
   readonly sizeBytes: number;
+  readonly hasUnits: boolean;
   readonly #byAlias = new Map<Alias, Definition | undefined>();
   /** Most senders use names only in births. */
   #byName: ReadonlyMap<string, Definition> | undefined;
@@ -28,6 +29,7 @@ export class Definitions {
     this.list = list;
     this.sinceMs = sinceMs;
     this.sizeBytes = list.reduce((sum, [name]) => sum + sizeOfName(name), 0);
+    this.hasUnits = list.some(([, , , unit]) => unit !== undefined);
     for (const definition of list) {
       const [name, , alias] = definition;
       if (alias === null) continue;
@@ -53,7 +55,7 @@ export class Definitions {
   }
 }
 
-export function byName(list: readonly Definition[]): ReadonlyMap<string, Definition> {
+function byName(list: readonly Definition[]): ReadonlyMap<string, Definition> {
   return new Map(list.map((definition) => [definition[0], definition]));
 }
 

@@ -6,7 +6,7 @@ import type { Payloads } from "../payloads.ts";
 import { FEBRUARY_2000_MS, isPlausibleNumber } from "../times.ts";
 import { Definitions, definitionsIn } from "./births.ts";
 import { type EdgeNode, seqAfter, seqOf } from "./edge-node.ts";
-import { MetricRows, type Unit } from "./metrics.ts";
+import { MetricRows, type Units } from "./metrics.ts";
 import type { Birth, Context, Mark, Source } from "./source.ts";
 import { devicePathOf, OWN, type SparkplugTopic } from "./topic.ts";
 
@@ -22,7 +22,7 @@ interface Step {
   /** The time of the message, or else its arrival. */
   readonly ms: number;
   readonly mark: Mark;
-  readonly units: Unit[];
+  readonly units: Units;
 }
 
 /** Applies births, data and deaths to their edge node, and converts them to rows. */
@@ -37,7 +37,7 @@ export class SparkplugMessages {
   }
 
   /** Adds the rows of a message, or rejects it. Returns true if it had values that lack a definition. */
-  read(reading: Reading, { kind, deviceId }: SparkplugTopic, edge: EdgeNode, units: Unit[]): boolean {
+  read(reading: Reading, { kind, deviceId }: SparkplugTopic, edge: EdgeNode, units: Units): boolean {
     const { into } = reading;
     const mark: Mark = ({ path }, ms, isAvailable) => {
       const values = [isAvailable];

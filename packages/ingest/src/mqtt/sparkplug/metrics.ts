@@ -16,11 +16,8 @@ const MAX_PATH_BYTES = 16 * 1024 * 1024;
 const MAX_REFUSALS = 100;
 const SHORT_ROW = 32;
 
-/** The unit that a series gets once it exists. */
-export interface Unit {
-  readonly path: string;
-  readonly unit: string;
-}
+/** The units that series get once they exist, by device and measurement. Undefined while the cluster cannot store them. */
+export type Units = Map<string, Map<string, string>> | undefined;
 
 interface MetricRowsParts {
   readonly reading: Reading;
@@ -28,7 +25,7 @@ interface MetricRowsParts {
   readonly source: Source;
   readonly context: Context;
   readonly layouts: Layouts;
-  readonly units: Unit[];
+  readonly units: Units;
   /** Returns the ticks for a metric's timestamp, or undefined if the metric is to be skipped. */
   readonly timeOf: (timestamp: Uint64 | null) => number | bigint | undefined;
 }
@@ -150,9 +147,9 @@ export class MetricRows {
   #addUnit(name: string, fields: readonly string[], unit: string): void {
     const { edge, source, units, context } = this.#parts;
     if (source.withoutUnit.size === 0 || context.definitions !== source.birth?.current) return;
-    if (!source.withoutUnit.delete(name)) return;
+    if (units === undefined || !source.withoutUnit.delete(name)) return;
     edge.hasChangedState = true;
-    for (const field of fields) units.push({ path: `${source.path}.${nodeOf(field)}`, unit });
+    for (const field of fields) units.set(source.path, (units.get(source.path) ?? new Map()).set(nodeOf(field), unit));
   }
 
   /** A flag for every metric would double the series, so it begins with the first gap. */

@@ -1,4 +1,4 @@
-import { byName, type Definition, Definitions, sizeOfName } from "./births.ts";
+import { type Definition, Definitions, sizeOfName } from "./births.ts";
 
 /** A death that arrives up to this long after the time of the next birth was overtaken, rather than held in a backlog. */
 const OVERTAKEN_MS = 10_000;
@@ -51,6 +51,8 @@ export class Source {
   flagged = new Set<string>();
   /** The metrics whose series have yet to get their unit. */
   withoutUnit = new Set<string>();
+  /** When this node last had its units set again. */
+  #renewedMs = 0;
   /** The unbroken run of the edge node's messages in which `birth` is known to be the latest. */
   run: number | undefined;
 
@@ -83,10 +85,7 @@ export class Source {
 
   beBorn(bornMs: number, bdSeq: number | undefined, list: readonly Definition[], mark: Mark): void {
     const { birth: before, death } = this;
-    const earlier = byName(before?.current.list ?? []);
-    const needsUnit = ([name, , , unit]: Definition): boolean =>
-      unit !== undefined && (this.withoutUnit.has(name) || earlier.get(name)?.[3] !== unit);
-    this.withoutUnit = new Set(list.filter(needsUnit).map(([name]) => name));
+    this.withoutUnit = namesWithUnit(list);
     const isChanged = before !== undefined && !before.current.areKeptIn(list);
     const current = new Definitions(list, isChanged ? bornMs : (before?.current.sinceMs ?? 0));
     if (!this.isReplaced || bornMs === before?.bornMs) this.end = undefined;
@@ -98,6 +97,13 @@ export class Source {
       mark(this, wasHeld ? Math.min(death.heardMs + 1, bornMs - 1) : bornMs - 1, false);
     }
     this.#mark(bornMs, true, mark);
+  }
+
+  /** Its series may have expired one TTL after they got their units, so their next values then set those again. */
+  renewUnits(nowMs: number, ttlMs: number): void {
+    if (this.birth === undefined || nowMs - Math.max(this.birth.bornMs, this.#renewedMs) < ttlMs) return;
+    this.#renewedMs = nowMs;
+    this.withoutUnit = namesWithUnit(this.birth.current.list);
   }
 
   die(diedMs: number, heardMs: number, mark: Mark): void {
@@ -145,4 +151,8 @@ export class Source {
     this.markedMs = Math.max(ms, this.markedMs);
     this.isAvailable = isAvailable;
   }
+}
+
+function namesWithUnit(list: readonly Definition[]): Set<string> {
+  return new Set(list.filter(([, , , unit]) => unit !== undefined).map(([name]) => name));
 }

@@ -7,6 +7,7 @@ import {
   Pacer,
   type RingtideError,
   sleep,
+  supports,
 } from "@ringtide/common";
 import { decodeHeader } from "@ringtide/proto/sparkplug";
 import type { Caller, EndpointHost } from "@ringtide/session";
@@ -16,7 +17,7 @@ import { type Receipt, type Sender, STALL_MS } from "../message.ts";
 import type { Payloads } from "../payloads.ts";
 import { EdgeNode, seqAfter, seqOf } from "./edge-node.ts";
 import { SparkplugMessages } from "./messages.ts";
-import type { Unit } from "./metrics.ts";
+import type { Units } from "./metrics.ts";
 import { adopt, type Changes, changesOf } from "./records.ts";
 import { OWN } from "./topic.ts";
 
@@ -92,7 +93,7 @@ export class SparkplugWriter {
       const count = await this.#prepare(write, edges);
       for (let left = count; left > 0; ) {
         const rows = new Gathering();
-        const units: Unit[] = [];
+        const units: Units = supports(caller.node.cluster.metaState, "birthUnits") ? new Map() : undefined;
         while (rows.receipts.length < left && rows.sizeBytes < maxBytes) {
           const message = messages[rows.receipts.length] as SparkplugMessage;
           this.#read(message, edges.get(message.topic.edgePath), rows, units, caller);
@@ -191,7 +192,7 @@ export class SparkplugWriter {
     }
   }
 
-  #read(message: SparkplugMessage, edge: EdgeNode | undefined, into: Gathering, units: Unit[], caller: Caller): void {
+  #read(message: SparkplugMessage, edge: EdgeNode | undefined, into: Gathering, units: Units, caller: Caller): void {
     const { topic, receipt, times } = message;
     into.receipts.push(receipt);
     const reading = { ...message.reading, into };
@@ -203,31 +204,33 @@ export class SparkplugWriter {
     const connection = this.#connectionOf(receipt).number;
     if (edge.connection !== connection) edge.run++;
     edge.connection = connection;
+    const source = edge.sources.get(topic.deviceId);
+    if (source?.birth?.current.hasUnits === true)
+      source.renewUnits(reading.nowMs, caller.node.cluster.metaState.ttlMsOf(source.path) ?? Number.POSITIVE_INFINITY);
     this.#payloads.arrivals.begin(reading.topic, times);
     if (this.#messages.read(reading, topic, edge, units))
       edge.recheckMs = Math.min(edge.recheckMs, this.#host.clock.monotonicMs() + RECHECK_MS);
   }
 
   /** Whoever may create a series by writing to it may also give it its unit. */
-  #setUnits({ node }: Caller, units: readonly Unit[]): Promise<void> {
-    return forEachConcurrently(units, Math.min(units.length, CONCURRENT_CHANGES), async ({ path, unit }) => {
-      const alteration = { kind: "upsert", attributes: new Map([["unit", unit]]) } as const;
+  #setUnits({ node }: Caller, units: NonNullable<Units>): Promise<void> {
+    return forEachConcurrently(units, Math.min(units.size, CONCURRENT_CHANGES), async ([device, pairs]) => {
+      const path = `${device}.${pairs.keys().next().value}`;
       const error = await node.cluster.data
-        .write({ kind: "alterSeries", path, alteration }, undefined)
+        .write({ kind: "alterSeries", path, alteration: { kind: "birthUnits", pairs } }, undefined)
         .then(() => undefined, lasting);
-      // A series is missing if its values were rejected, which has been counted.
-      if (error !== undefined && error.code !== "PATH_NOT_FOUND")
-        this.#host.protocols.refused("mqtt", error.code, 1, `the unit of ${path} was not stored: ${error.message}`);
+      if (error !== undefined)
+        this.#host.protocols.refused("mqtt", error.code, 1, `the units of ${device} were not stored: ${error.message}`);
     });
   }
 
   /** Like rows, these wait for the user's turn under overload. */
-  async #storeChanges(caller: Caller, units: readonly Unit[], edges: ReadonlyMap<string, EdgeNode>): Promise<void> {
+  async #storeChanges(caller: Caller, units: Units, edges: ReadonlyMap<string, EdgeNode>): Promise<void> {
     const changed = Array.from(edges.values()).filter((edge) => edge.hasChangedState || edge.changedBirths.size > 0);
     if (changed.length === 0) return;
-    const bytes = CHANGE_BYTES * (changed.length + units.length);
+    const bytes = CHANGE_BYTES * (changed.length + (units?.size ?? 0));
     await caller.node.sessions.writeGate.run({ user: caller.principal.name, protocol: "mqtt" }, bytes, async () => {
-      await this.#setUnits(caller, units);
+      if (units !== undefined) await this.#setUnits(caller, units);
       await forEachConcurrently(changed, Math.min(changed.length, CONCURRENT_CHANGES), (edge) =>
         this.#store(caller, edge, changesOf(edge)),
       );
