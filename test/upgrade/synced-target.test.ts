@@ -2,6 +2,7 @@ import { addressOf } from "@ringtide/cli";
 import { connect, operate, parseAddress } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, onTestFinished } from "vitest";
+import { InfluxClient } from "../e2e/influxql/support.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
@@ -76,6 +77,27 @@ async function greetAsSite({ sync }: NodeProcess): Promise<void> {
   await greet(connection, greeting).finally(() => connection.close());
 }
 
+/** Fills the target path that the release's manual recommends, and returns a check that InfluxQL answers as it did. */
+async function plainTargetOn(node: NodeProcess): Promise<() => Promise<void>> {
+  const connection = syncConnection(addressOf(node.sync));
+  const storageGroups = ["root.f7.line1", "root.f7.hall"];
+  await greet(connection, { feed: 7, clusterName: "f7", targetPath: "root.f7", storageGroups }).finally(() =>
+    connection.close(),
+  );
+  const points = { "line1.m1": 10, "line1.m2": 30, "hall.oven.line:a": 200, "hall.room": 20 };
+  const insert = ([device, v]: [string, number]) => `INSERT INTO root.f7.${device}(time, v) VALUES (1, ${v}.0)`;
+  await run(node, ...Object.entries(points).map(insert));
+  return async () => {
+    const client = new InfluxClient(`http://${node.http}`, "f7");
+    expect(await client.rows("SELECT mean(v) FROM line1")).toEqual([[0, 20]]);
+    expect(await client.rows("SELECT mean(v) FROM hall WHERE device =~ /oven/")).toEqual([[0, 200]]);
+  };
+}
+
+async function expectMergingRefused({ http }: NodeProcess): Promise<void> {
+  expect((await new InfluxClient(`http://${http}`, "f7").ask("SELECT mean(v) FROM hall")).error).toMatch(/would merge/);
+}
+
 it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records while it is mixed, held and rolled back`, async () => {
   const sites = await startSites();
   const { nodes, home, restart } = sites;
@@ -83,8 +105,12 @@ it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records w
   await run(first, "CREATE DATABASE root.plant WITH TTL=86400000");
   const archive = { path: "root.plant", mode: "FULL_AND_CONTINUOUS", destination: `file://${home}/archive` } as const;
   await operate(parseAddress(first.rpc), { do: "createExport", ...archive, isArchive: true });
+  const expectSameAnswers = await plainTargetOn(first);
+  await expectSameAnswers();
 
   await restart([first], "today", HOLD);
+  await expectSameAnswers();
+  await expectMergingRefused(first);
   await greetAsSite(first);
   await run(first, "INSERT INTO root.site:s07.hall.oven(time, temp) VALUES (1, 200.5)");
   const mixed = await work(sites, first, "mixed");
@@ -104,6 +130,8 @@ it(`a sync target of ${PREVIOUS.number} keeps device tags and deletion records w
   await restart(nodes, "today");
   await expect.poll(() => hasSwitchedTo(NEWEST_CLUSTER_VERSION, nodes)).toBe(true);
   expect(await work(sites, first, "upgraded")).toMatchObject(OUTCOME);
+  await expectSameAnswers();
+  await expectMergingRefused(first);
   const columns = await run(first, "SHOW MEASUREMENT COLUMNS root.hall.oven");
   expect(columns.map((row) => row.split(" ", 3).join(" "))).toEqual(["hall oven site", "hall oven temp"]);
   await greetAsSite(first);

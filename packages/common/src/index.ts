@@ -37,6 +37,7 @@ export {
   type PolicyDatabase,
   policyState,
   type RetentionPolicy,
+  type SourceTree,
 } from "./retention-policies.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";

@@ -22,8 +22,16 @@ export interface PolicyDatabase {
   readonly policies: readonly RetentionPolicy[];
   /** The sites that have this database, each with its own default policy if that is known. */
   readonly sites?: readonly { readonly path: string; readonly defaultPolicy: string | undefined }[];
-  /** The paths below which another cluster's tree is stored, so that a measurement here would merge several of its own. */
-  readonly mergedPaths?: readonly string[];
+  /** Those of its paths that denote a site, but whose databases cannot be read as that site's. */
+  readonly unreadableSites?: readonly string[];
+  readonly sourceTrees?: readonly SourceTree[];
+}
+
+/** The copy of another cluster's tree below a target path that is no site. One measurement here holds several of its own. */
+export interface SourceTree {
+  readonly path: string;
+  /** The names of its databases that are known to be InfluxDB's. */
+  readonly influxDatabases: readonly string[];
 }
 
 type PolicyState = "missing" | "implicit" | "declared";

@@ -45,3 +45,8 @@ export function withoutSite(path: string): string {
   const start = startOfDatabase(path);
   return start === "root.".length ? path : `root.${path.slice(start)}`;
 }
+
+/** Returns the path that a series below a target path has in its source cluster. */
+export function pathAtSource(path: string, targetPath: string): string {
+  return `root${path.slice(targetPath.length)}`;
+}

@@ -45,6 +45,10 @@ export interface Measurement {
   readonly name: string;
   /** The patterns of its devices, for FROM. */
   readonly devices: readonly string[];
+  /** The patterns of its devices in all policies of the sites whose default is unknown. They are not in `devices`. */
+  readonly undecided?: readonly string[];
+  /** The target paths below which it holds the measurements of another cluster. */
+  readonly mergedTrees?: readonly string[];
   readonly tags: ReadonlySet<string>;
   readonly fields: ReadonlyMap<string, FieldSeries>;
 }

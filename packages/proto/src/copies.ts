@@ -45,6 +45,8 @@ export interface CopySource {
   /** The encoder version for blocks that the program encodes itself. */
   readonly encoderVersion: number;
   readonly storageGroups: readonly string[];
+  /** Those that line protocol, Prometheus or InfluxQL has created, judging by EXPIRE_SERIES. */
+  readonly influxStorageGroups?: readonly string[];
   /** The recently dropped ones, of which an archive may still lack rows. */
   readonly droppedStorageGroups?: readonly string[];
   /** The entries of the `PolicyMap`. */

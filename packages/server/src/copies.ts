@@ -11,6 +11,7 @@ import {
   utf8Text,
   VERSION,
 } from "@ringtide/common";
+import { MQTT_DATABASE } from "@ringtide/ingest";
 import type {
   ChangeFeed,
   ChangeFeedPosition,
@@ -76,11 +77,13 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
   const { clusterUuid, clusterName, precision, slotStrategy } = record;
   const { encoderVersion, storageGroups, feeds } = metaState;
   const dropped = metaState.deletions.list.flatMap(({ target }) => (target.kind === "database" ? [target.path] : []));
+  const influxStorageGroups = storageGroups.filter((path) => path !== MQTT_DATABASE && metaState.expiresSeries(path));
   return {
     ...{ clusterUuid, clusterName, precision, slotStrategy, encoderVersion, storageGroups, feeds },
     isCurrent,
     policies: [...metaState.policies.map],
     ...(dropped.length > 0 && { droppedStorageGroups: Array.from(new Set(dropped)) }),
+    ...(influxStorageGroups.length > 0 && { influxStorageGroups }),
     node: self,
     version: VERSION,
     groups: cluster

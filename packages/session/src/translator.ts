@@ -34,6 +34,6 @@ export interface TranslatedRun {
   readonly end: bigint;
   readonly now: bigint;
   readonly user: string;
-  /** Runs a query as that user. */
+  /** Runs a query as that user. The result of ALIGN BY TAGS has `PartitionedBatch`es. */
   readonly query: (statement: QueryStatement) => Promise<ResultSet>;
 }

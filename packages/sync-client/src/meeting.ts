@@ -3,6 +3,7 @@ import {
   isPrefixPath,
   omissionText,
   omittedPolicies,
+  pathAtSource,
   policyOfPath,
   RingtideError,
   uncopiedAliasText,
@@ -18,7 +19,7 @@ import {
 } from "@ringtide/proto";
 import type { Connected } from "./delivery.ts";
 import { feedFor, restartFromScratch } from "./feed-choice.ts";
-import { defaultPoliciesThere, pathHere, pathThere, policiesOf, storageGroupsThere } from "./paths.ts";
+import { defaultPoliciesThere, pathThere, policiesOf, storageGroupsThere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
 import { TargetCluster } from "./target-cluster.ts";
@@ -82,7 +83,7 @@ export class Meeting {
   /** Returns the defaults of the databases that have other policies than `autogen`. */
   #chosenDefaults(source: CopySource): readonly string[] {
     const policies = policiesOf(source);
-    const databaseOf = (path: string) => policyOfPath(pathHere(path, this.#settings.targetPath)).database;
+    const databaseOf = (path: string) => policyOfPath(pathAtSource(path, this.#settings.targetPath)).database;
     return defaultPoliciesThere(source, this.#settings).filter((path) => policies.has(databaseOf(path)));
   }
 
@@ -120,7 +121,7 @@ export class Meeting {
     await this.#greet(await this.#node.greet(), NO_FEED, signal);
     const request = { targetPath, path: pathThere(path, targetPath) };
     for await (const { series, day, count, first, last, sum, largest, firstTime } of this.#target.sums(request, signal))
-      yield { ...{ day, count, first, last, sum, largest, firstTime }, series: pathHere(series, targetPath) };
+      yield { ...{ day, count, first, last, sum, largest, firstTime }, series: pathAtSource(series, targetPath) };
   }
 
   /** Returns the UUID of the responding cluster, without changing anything there. */

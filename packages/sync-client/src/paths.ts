@@ -72,21 +72,19 @@ export function policiesOf({ policies }: CopySource): PolicyMap {
   return new Map(policies);
 }
 
-/** Returns the default retention policies that are sent. Below a path that is no site, policies are ordinary paths. */
+/**
+ * Returns the default retention policies that are sent. Below a path that is no site, policies are ordinary paths, and the
+ * list only tells the target which databases are InfluxDB's.
+ */
 export function defaultPoliciesThere(source: CopySource, settings: PathSettings): readonly string[] {
   const hasPolicies = settings.targetPath === ROOT || isSitePath(settings.targetPath);
-  if (!hasPolicies || !source.isCurrent) return [];
+  if (!source.isCurrent) return [];
   const policies = policiesOf(source);
   // A database that was dropped and created again may have returned to `autogen`, so those are listed too.
-  const defaults = policyPathsOf(source.storageGroups).map(
+  const defaults = policyPathsOf(hasPolicies ? source.storageGroups : (source.influxStorageGroups ?? [])).map(
     (path) => policies.get(policyOfPath(path).database)?.defaultPath ?? path,
   );
   return storageGroupsThere([...new Set(defaults)], settings);
-}
-
-/** Converts a target path to a source path. */
-export function pathHere(path: string, targetPath: string): string {
-  return `${ROOT}${path.slice(targetPath.length)}`;
 }
 
 /** Converts a source path to a target path. */

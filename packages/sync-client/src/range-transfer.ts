@@ -1,5 +1,5 @@
 import type { OwnNode } from "@ringtide/client/internal";
-import { hasCode, type RingtideError, sleep } from "@ringtide/common";
+import { hasCode, pathAtSource, type RingtideError, sleep } from "@ringtide/common";
 import {
   aheadNumber,
   type ImportItem,
@@ -24,7 +24,7 @@ import { itemToSend } from "./change-rules.ts";
 import { type Chunk, chunksOf } from "./chunks.ts";
 import type { Delivery } from "./delivery.ts";
 import { GroupNote } from "./notes.ts";
-import { Paths, pathHere } from "./paths.ts";
+import { Paths } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { NoticeKind, Tally } from "./report.ts";
 import type { SenderSettings } from "./settings.ts";
@@ -252,7 +252,7 @@ export class RangeTransfer {
     if (hasRows) tally.rows += affected;
     tally.expired += expired;
     log.note(this.#group, { end: this.#end, cut, place });
-    const here = ({ path, reason }: CopyRefusal) => ({ path: pathHere(path, settings.targetPath), reason });
+    const here = ({ path, reason }: CopyRefusal) => ({ path: pathAtSource(path, settings.targetPath), reason });
     for (const refusal of refused) this.#refuse(here(refusal));
     for (const kind of ["conflicts", "heldBack"] as const)
       if (answer[kind] !== null) this.#notice(kind, answer[kind].count, answer[kind].series.map(here));
@@ -271,7 +271,8 @@ export class RangeTransfer {
   #leaveOut({ device, measurements }: ImportItem): void {
     const { delivery, settings } = this.#parts;
     const reason = `a value exceeds the target's limit of ${delivery.maxChunkBytes} bytes (raft_log_buffer_size)`;
-    for (const name of measurements) this.#refuse({ path: pathHere(`${device}.${name}`, settings.targetPath), reason });
+    for (const name of measurements)
+      this.#refuse({ path: pathAtSource(`${device}.${name}`, settings.targetPath), reason });
   }
 
   #refuse(refusal: CopyRefusal): void {

@@ -3,7 +3,7 @@ import {
   addressText,
   hasCode,
   isPrefixPath,
-  isSitePath,
+  pathAtSource,
   policyOfPath,
   RingtideError,
   requireShortPath,
@@ -148,18 +148,18 @@ function refuseUnreadableSite({ targetPath, storageGroups, feed }: SyncGreeting,
     throw refuse(`${withoutSite(relayed)} already belongs to a site: relay it with target_path=root`);
 }
 
-/** Records the default retention policies of a site. A greeting need not name all its databases. */
+/** Records the default retention policies of a source that has its own path. A greeting need not name all its databases. */
 async function noteSiteDefaults(
   { targetPath: site, defaultPolicies }: SyncGreeting,
   { metaState, coordinator }: ClusterApi,
 ): Promise<void> {
-  if (!isSitePath(site) || !supports(metaState, "sites")) return;
+  if (site === "root" || !supports(metaState, "sites")) return;
   for (const path of defaultPolicies)
-    if (splitPath(path).length !== 3 || !isPrefixPath(site, path))
+    if (splitPath(path).length !== splitPath(site).length + 1 || !isPrefixPath(site, path))
       throw new RingtideError("PATH_INVALID", `${path} is not a retention policy of ${site}`);
   const known = metaState.sourcePaths.defaultsOf(site);
   const byDatabase = new Map(
-    [...known, ...defaultPolicies].map((path) => [policyOfPath(withoutSite(path)).database, path]),
+    [...known, ...defaultPolicies].map((path) => [policyOfPath(pathAtSource(path, site)).database, path]),
   );
   const paths = Array.from(byDatabase.values()).slice(0, MAX_SITE_DEFAULTS);
   if (paths.join() !== known.join()) await coordinator.writeMeta(undefined, { kind: "noteSiteDefaults", site, paths });

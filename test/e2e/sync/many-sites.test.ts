@@ -88,20 +88,25 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([center, ...sites.values()].map(endTestCluster)));
 
-it("refuses InfluxQL below a plain target path, also after its source is forgotten, and moves the site", async () => {
+it("refuses to merge measurements below a plain target path, also after its source is forgotten, and moves the site", async () => {
   await sql(center, `GRANT USER s03 PRIVILEGES ${PRIVILEGES} ON root.s03`);
+  // The same paths, from line protocol and from SQL.
+  await new InfluxClient(siteOf("s03"), "lines").write(["m1 v=10 1", "m2 v=30 1"]);
+  for (const [device, v] of Object.entries({ m1: 10, m2: 30 }))
+    await sql(siteOf("s03"), `INSERT INTO root.tree.${device}(time, v) VALUES (1, ${v}.0)`);
   await synced("s03", "root.s03");
-  const refusal = /root\.s03 holds the databases of another cluster.*many-sites/;
-  for (const statement of [
-    "SELECT mean(temp) FROM plant",
-    "SELECT * FROM oven",
-    "SHOW MEASUREMENTS",
-    "DELETE FROM oven",
-  ])
-    expect((await atCenter("s03").ask(statement)).error, statement).toMatch(refusal);
+  const expectOnlyMergingRefused = async () => {
+    for (const statement of ["SELECT mean(temp) FROM plant", "SELECT mean(v) FROM lines"])
+      expect((await atCenter("s03").ask(statement)).error, statement).toMatch(/would merge.* root\.s03: .*many-sites/);
+    expect(await atCenter("s03").rows("SELECT mean(v) FROM tree")).toEqual([[0, 20]]);
+    expect(await atCenter("s03").rows("SELECT mean(temp) FROM plant WHERE device =~ /oven/")).toEqual([[0, 220]]);
+  };
+  await expectOnlyMergingRefused();
   expect(await sql(center, "SELECT count(temp) FROM root.s03.plant.room")).toEqual([[1n]]);
   await forget("s03");
-  expect((await atCenter("s03").ask("SELECT mean(temp) FROM plant")).error).toMatch(refusal);
+  await expectOnlyMergingRefused();
+  await sql(siteOf("s03"), "DROP DATABASE root.lines", "DROP DATABASE root.tree");
+  await sql(center, "DROP DATABASE root.s03.lines", "DROP DATABASE root.s03.tree");
 
   await sql(center, "INSERT INTO root.s03.plant.archive(time, v) VALUES (1, 1.5)");
   await sql(center, "SELECT * INTO root.site:s03.::(::) FROM root.s03.** WITH TAGS");

@@ -2,10 +2,13 @@ import {
   AUTOGEN,
   databaseAround,
   FOREVER_MS,
+  isPrefixPath,
   isSitePath,
   type PolicyDatabase,
+  pathAtSource,
   policyOfPath,
   type RetentionPolicy,
+  type SourceTree,
   siteOf,
   withoutSite,
 } from "@ringtide/common";
@@ -61,23 +64,33 @@ export class SiteDatabases {
   list(): readonly PolicyDatabase[] {
     const own = new Map(this.#storageGroups.policies.list().map((database) => [database.name, database]));
     const names = new Set([...own.keys(), ...Array.from(this.#siteGroups.keys()).sort()]);
-    const mergedPaths = this.#mergedPaths();
-    return Array.from(names).flatMap((name) => this.#describe(name, own.get(name), mergedPaths) ?? []);
+    const treePaths = this.#treePaths();
+    return Array.from(names).flatMap((name) => this.#describe(name, own.get(name), treePaths) ?? []);
   }
 
   find(name: string): PolicyDatabase | undefined {
-    return this.#describe(name, this.#storageGroups.policies.find(name), this.#mergedPaths());
+    return this.#describe(name, this.#storageGroups.policies.find(name), this.#treePaths());
   }
 
-  #mergedPaths(): ReadonlyMap<string, readonly string[]> {
+  /** The target paths that are no sites, by the name of the database that holds them. */
+  #treePaths(): ReadonlyMap<string, readonly string[]> {
     const paths = this.#sources.targetPaths.filter((path) => path !== "root" && !isSitePath(path));
-    return Map.groupBy(paths, (path) => policyOfPath(path).database);
+    return Map.groupBy(paths, (path) => policyOfPath(withoutSite(path)).database);
+  }
+
+  /** A database is InfluxDB's if the source has reported its default policy, or if it has a named one. */
+  #treeAt(path: string): SourceTree {
+    const policyAt = (below: string) => policyOfPath(pathAtSource(below, path));
+    const groups = this.#storageGroups.near(path).filter((group) => group !== path && isPrefixPath(path, group));
+    const named = groups.map(policyAt).filter(({ policy }) => policy !== AUTOGEN);
+    const known = [...this.#sources.defaultsOf(path).map(policyAt), ...named];
+    return { path, influxDatabases: [...new Set(known.map(({ database }) => database))] };
   }
 
   #describe(
     name: string,
     stored: PolicyDatabase | undefined,
-    allMerged: ReadonlyMap<string, readonly string[]>,
+    treePaths: ReadonlyMap<string, readonly string[]>,
   ): PolicyDatabase | undefined {
     const sitePaths = stored?.policies.flatMap(({ paths }) => paths).filter(isSitePath) ?? [];
     // To the stored policies, a site is one database. The databases below it take its place.
@@ -85,8 +98,13 @@ export class SiteDatabases {
     const own = isReplaced ? undefined : stored;
     const groups = this.#siteGroups.get(name);
     const database = groups === undefined ? own : this.#withSites(name, own, groups);
-    const mergedPaths = [...(allMerged.get(name) ?? []), ...sitePaths];
-    return database === undefined || mergedPaths.length === 0 ? database : { ...database, mergedPaths };
+    if (database === undefined) return undefined;
+    const sourceTrees = treePaths.get(name)?.map((path) => this.#treeAt(path));
+    return {
+      ...database,
+      ...(sitePaths.length > 0 && { unreadableSites: sitePaths }),
+      ...(sourceTrees && { sourceTrees }),
+    };
   }
 
   #withSites(name: string, own: PolicyDatabase | undefined, groups: readonly string[]): PolicyDatabase {

@@ -44,7 +44,7 @@ export const SOURCE_COMMAND = v.variant("kind", [
   ofKind("forgetTargetPath", { path: TEXT }),
   /** An absent value stays as it is. */
   ofKind("noteContacts", { contacts: listOf(CONTACT, MAX_SOURCES) }),
-  /** Replaces the paths of a site's default retention policies. */
+  /** Replaces the paths of the default retention policies that a source has reported for its target path. */
   ofKind("noteSiteDefaults", { site: TEXT, paths: listOf(PATH, MAX_SITE_DEFAULTS) }),
 ]);
 type SourceCommand = v.InferOutput<typeof SOURCE_COMMAND>;

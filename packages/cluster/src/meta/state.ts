@@ -152,7 +152,7 @@ export class MetaState {
     return this.#parts.sources.contacts;
   }
 
-  /** Where sources store their rows, and the default retention policies of those that are sites. */
+  /** Where sources store their rows, and the default retention policies that they have reported. */
   get sourcePaths(): Pick<Sources, "targetPaths" | "defaultsOf"> {
     return this.#parts.sources;
   }

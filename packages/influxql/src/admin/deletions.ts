@@ -14,7 +14,7 @@ import { closestName, type Note, nodesListedAs, noteText } from "@ringtide/query
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
-import { refuseMerged } from "../names/databases.ts";
+import { refuseUnreadable } from "../names/databases.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "../names/summary.ts";
 import { dropStatement, refuseForSites } from "../policies/sites.ts";
 import { conditionOf } from "../select/condition.ts";
@@ -117,9 +117,9 @@ async function policyPaths({
   await node.cluster.coordinator.catchUpMetaForWrite();
   const found = node.cluster.metaState.databases.find(database);
   const paths = found?.policies.flatMap((policy) => policy.paths) ?? [];
-  refuseMerged(
+  refuseUnreadable(
     paths.filter((path) => node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }])),
-    found?.mergedPaths,
+    found,
   );
   const isAccessible = (path: string): boolean =>
     node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]) ||

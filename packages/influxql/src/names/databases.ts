@@ -1,13 +1,4 @@
-import {
-  AUTOGEN,
-  databasePath,
-  isPrefixPath,
-  isSitePath,
-  type PolicyDatabase,
-  RingtideError,
-  siteOf,
-  splitBucket,
-} from "@ringtide/common";
+import { AUTOGEN, databasePath, type PolicyDatabase, RingtideError, siteOf, splitBucket } from "@ringtide/common";
 import { type Query, summaryRows } from "./summary.ts";
 
 export interface PolicyName {
@@ -49,36 +40,42 @@ export async function requireDatabase(query: Query, { database, policy }: Policy
   throw new RingtideError("STORAGE_GROUP_NOT_FOUND", message);
 }
 
-/** Returns the paths of all policies of a database. Throws like `requireDatabase` and `refuseMerged`. */
+/** Returns the paths of all policies of a database. Throws like `requireDatabase` and `refuseUnreadable`. */
 export async function policiesOf(query: Query, name: PolicyName): Promise<readonly Policy[]> {
-  const { policies, mergedPaths } = await requireDatabase(query, name);
-  const all = policies.flatMap(({ name: policy, paths }) =>
-    paths.map((path) => ({ database: name.database, policy, path })),
-  );
-  refuseMerged(
+  const database = await requireDatabase(query, name);
+  const all = policiesIn(database);
+  refuseUnreadable(
     all.map(({ path }) => path),
-    mergedPaths,
+    database,
   );
   return all;
 }
 
+function policiesIn({ name: database, policies }: PolicyDatabase): readonly Policy[] {
+  return policies.flatMap(({ name, paths }) => paths.map((path) => ({ database, policy: name, path })));
+}
+
 /** The paths of one policy. */
-export interface PolicyScope extends Pick<PolicyDatabase, "mergedPaths"> {
+export interface PolicyScope extends Pick<PolicyDatabase, "sourceTrees"> {
   readonly paths: readonly string[];
+  /** The sites whose default policy is meant, but unknown. `paths` has all their policies. */
+  readonly undecidedSites?: readonly string[];
 }
 
 /** Returns the paths of one policy. Also throws if that is the default policy, and it was dropped. */
 export async function pathsOf(query: Query, name: PolicyName): Promise<PolicyScope> {
   const database = await requireDatabase(query, name);
-  const { policies, defaultPolicy, sites, mergedPaths = [] } = database;
+  const { policies, defaultPolicy, sites, sourceTrees } = database;
   const policy = name.policy || defaultPolicy;
+  const defaults = name.policy === "" && sites !== undefined ? defaultsOf(database) : undefined;
   const paths =
-    name.policy === "" && sites !== undefined
-      ? defaultsOf(database).map(({ path }) => path)
-      : policies.find((one) => one.name === policy)?.paths;
+    defaults === undefined
+      ? policies.find((one) => one.name === policy)?.paths
+      : [...defaults.known, ...defaults.undecided].map(({ path }) => path);
   if (paths === undefined) return pathsOf(query, { ...name, policy });
-  refuseMerged(paths, mergedPaths);
-  return { paths, mergedPaths };
+  refuseUnreadable(paths, database);
+  const undecidedSites = defaults?.undecidedSites ?? [];
+  return { paths, ...(sourceTrees && { sourceTrees }), ...(undecidedSites.length > 0 && { undecidedSites }) };
 }
 
 /** Throws if the policy does not exist. It does not need to know the default of a site. */
@@ -87,41 +84,37 @@ export async function requirePolicy(query: Query, name: PolicyName): Promise<voi
   if (name.policy === "" && sites === undefined) await requireDatabase(query, { ...name, policy: defaultPolicy });
 }
 
-/** Returns the default policy of the cluster and of each site. Throws if that of a site is unknown. */
-export function defaultsOf({ name: database, policies, defaultPolicy, sites }: PolicyDatabase): readonly Policy[] {
-  const ofSites = new Map(sites?.map((site) => [site.path, site.defaultPolicy]));
-  const isDefault = ({ path, policy }: Policy): boolean => {
-    const site = siteOf(path)?.path;
-    const chosen = site === undefined ? defaultPolicy : ofSites.get(site);
-    if (chosen !== undefined) return chosen === policy;
-    throw new RingtideError(
-      "SQL_SEMANTIC",
-      `${site} has several retention policies of ${database}, and has not reported its default: name a policy, or upgrade the site's sync clients`,
-    );
-  };
-  return policies
-    .flatMap(({ name, paths }) => paths.map((path) => ({ database, policy: name, path })))
-    .filter(isDefault);
+interface Defaults {
+  /** The default policy of the cluster, and of each site that has reported its own or has only one. */
+  readonly known: readonly Policy[];
+  /** The other sites, and all their policies. */
+  readonly undecidedSites: readonly string[];
+  readonly undecided: readonly Policy[];
 }
 
-/** Throws if one of the paths is at or below a path under which another cluster's databases look like measurements. */
-export function refuseMerged(paths: readonly string[], mergedPaths: readonly string[] = []): void {
-  const merged = mergedPaths.find((top) => paths.some((path) => isPrefixPath(top, path)));
-  if (merged === undefined) return;
-  throw new RingtideError(
+export function defaultsOf(database: PolicyDatabase): Defaults {
+  const ofSites = new Map(database.sites?.map((site) => [site.path, site.defaultPolicy]));
+  const { known = [], undecided = [] } = Object.groupBy(policiesIn(database), ({ path, policy }) => {
+    const site = siteOf(path)?.path;
+    const chosen = site === undefined ? database.defaultPolicy : ofSites.get(site);
+    return chosen === undefined ? "undecided" : chosen === policy ? "known" : "others";
+  });
+  return { known, undecided, undecidedSites: [...new Set(undecided.flatMap(({ path }) => siteOf(path)?.path ?? []))] };
+}
+
+export function unknownDefault(site: string): RingtideError {
+  return new RingtideError(
     "SQL_SEMANTIC",
-    isSitePath(merged)
-      ? `InfluxQL reads the databases below ${merged} once all nodes are upgraded, and only if that path is not itself a database: use SQL`
-      : `${merged} holds the databases of another cluster, whose measurements InfluxQL would merge: use SQL, or move them to a path such as root.site:NAME (docs/many-sites.md)`,
+    `${site} has several retention policies of this database, and has not reported its default: name a policy, exclude the site in WHERE, or upgrade its sync clients`,
   );
 }
 
-/** Like `refuseMerged`, for a measurement, which may also contain such a path. */
-export function refuseMergedMeasurement(devices: readonly string[], mergedPaths: readonly string[] = []): void {
-  if (mergedPaths.length === 0) return;
-  const tops = devices.filter((pattern) => pattern.endsWith(".**")).map((pattern) => pattern.slice(0, -".**".length));
-  refuseMerged(
-    mergedPaths.filter((merged) => tops.some((top) => isPrefixPath(top, merged))),
-    mergedPaths,
+/** Throws if one of the paths denotes a site whose databases would look like measurements. */
+export function refuseUnreadable(paths: readonly string[], database: PolicyDatabase | undefined): void {
+  const site = database?.unreadableSites?.find((path) => paths.includes(path));
+  if (site === undefined) return;
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `InfluxQL reads the databases below ${site} once all nodes are upgraded, and only if that path is not itself a database: use SQL`,
   );
 }

@@ -4,7 +4,8 @@ import { DEVICE_TAG } from "@ringtide/sql";
 import type { MeasurementSource, Pattern } from "../ast.ts";
 import type { Context, Measurement, Names } from "../context.ts";
 import { matcherOf } from "../syntax/patterns.ts";
-import { type PolicyName, type PolicyScope, pathsOf, policyName, refuseMergedMeasurement } from "./databases.ts";
+import { type PolicyName, type PolicyScope, pathsOf, policyName } from "./databases.ts";
+import { withOtherClusters } from "./other-clusters.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "./summary.ts";
 
 /** Returns the key that stands for an InfluxQL tag in a query. */
@@ -121,7 +122,8 @@ class RequestNames implements Names {
       this.#kept.put(policyKey, { askedAtMs, scope }, 2 * scope.paths.join().length);
       if (scope.paths.join() !== before) found = await this.#read(scope.paths, source.name);
     }
-    for (const { devices } of found) refuseMergedMeasurement(devices, scope.mergedPaths);
+    if ((scope.undecidedSites ?? scope.sourceTrees) !== undefined)
+      found = await Array.fromAsync(found, (one) => withOtherClusters(one, scope, query));
     const [measurement] = found;
     if (key !== undefined && measurement === undefined) this.#kept.delete(key);
     else if (key !== undefined && measurement !== undefined)

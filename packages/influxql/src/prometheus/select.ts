@@ -1,9 +1,11 @@
 /* Translates a selector of Prometheus to one SELECT for each metric. */
 
-import { hasCode } from "@ringtide/common";
+import { hasCode, siteOf } from "@ringtide/common";
+import { type PartitionedBatch, valuesOfSet } from "@ringtide/query";
 import { callOf, DEVICE_TAG, PATH_TAG, type SelectStatement } from "@ringtide/sql";
 import type { Literal, Pattern } from "../ast.ts";
 import type { Context, Measurement } from "../context.ts";
+import { unknownDefault } from "../names/databases.ts";
 import { type Condition, joined } from "../select/condition.ts";
 import { timeConditions } from "../select/time-range.ts";
 import { item, treeOf } from "../select/trees.ts";
@@ -68,12 +70,26 @@ export async function* metricQueries(
       { keys: [PATH_TAG, DEVICE_TAG], descending: false },
       {
         items: [column("value", "float"), column("stale", "boolean")],
-        from: measurement.devices.map((device) => ({ text: device, place: NOWHERE })),
+        from: measurement.devices.map(pathOf),
         ...(typeof where !== "boolean" && { where }),
         ...(typeof tagCondition !== "boolean" && { tagCondition }),
       },
     );
-    yield { metric: measurement.name, select };
+    if (measurement.undecided !== undefined)
+      await refuseSamples({ ...select, from: measurement.undecided.map(pathOf), limit: 1 }, context);
+    if (select.from.length > 0) yield { metric: measurement.name, select };
+  }
+}
+
+function pathOf(pattern: string): SelectStatement["from"][number] {
+  return { text: pattern, place: NOWHERE };
+}
+
+/** Throws if a query of the sites whose default retention policy is unknown has a sample. */
+async function refuseSamples(select: SelectStatement, { query }: Context): Promise<void> {
+  for await (const batch of (await query(select)).batches) {
+    const [path = ""] = valuesOfSet((batch as PartitionedBatch).partitions[0] ?? "");
+    if (batch.rows > 0) throw unknownDefault(siteOf(path)?.path ?? path);
   }
 }
 

@@ -81,7 +81,8 @@ function isText(typed: Typed): boolean {
   return mayBe(typed, "string") || typed.type === "tag";
 }
 
-function chainOf(condition: Expression, operator: "and" | "or", parts: Expression[]): Expression[] {
+/** Appends the operands of nested uses of an operator to `parts`. */
+export function chainOf(condition: Expression, operator: "and" | "or", parts: Expression[]): Expression[] {
   if (condition.kind !== "binary" || condition.operator !== operator) parts.push(condition);
   else chainOf(condition.right, operator, chainOf(condition.left, operator, parts));
   return parts;

@@ -72,7 +72,7 @@ export function measurementInput(
     operand,
     hasPoints: ({ sql, type }) => type !== "tag" && seriesIn(sql).length > 0,
     read: (range, parts) =>
-      condition === false
+      condition === false || from.length === 0
         ? undefined
         : treeOf(order, {
             ...parts,

@@ -151,7 +151,7 @@ async function sourcesOf(
   for (const source of select.sources) {
     if (source.kind === "measurement" && !hasSubqueries)
       for (const measurement of await context.names.measurements(source, expected))
-        found.set(JSON.stringify(measurement.devices), measurement);
+        found.set(JSON.stringify([measurement.devices, measurement.undecided]), measurement);
     else subqueries.push(await queryOf(asSubquery(source), context, outer));
   }
   return withNames(found.values(), subqueries);

@@ -55,7 +55,7 @@ function endingNow({ from, to }: Range, interval: Interval | undefined, clock: C
 }
 
 /** The points that a statement may read. Transformations in subqueries do not extend them; only its own do. */
-function readableRange({ select, range, interval, fields }: Query): Range {
+export function readableRange({ select, range, interval, fields }: Query): Range {
   const calls = fields.flatMap(({ expression }) => operandsOf(expression));
   const windows = calls.reduce((most, call) => Math.max(most, windowsBefore(call)), 0);
   return startingEarlier(range, BigInt(windows) * (interval?.length ?? 0n), select.descending === true);

@@ -698,7 +698,7 @@ export interface SyncGreeting {
   readonly version: string;
   /** The cluster that the feed belongs to, or "" for any. Another cluster responds as if `feed` were 0. */
   readonly centreUuid: string;
-  /** The paths of the default retention policies of the databases that are sent. Only with the target path "root", or that of a site, such as "root.site:s07". */
+  /** The paths of the default retention policies of the databases that are sent. Below a target path that is neither "root" nor that of a site, only those of InfluxDB's databases. */
   readonly defaultPolicies: readonly string[];
   /** The interval of the client's rounds. 0 for clients of 0.6.0. */
   readonly periodMs: number;

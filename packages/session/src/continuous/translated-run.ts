@@ -112,7 +112,13 @@ function statementsOf(
   const { session, request } = sourceReaderOf(options, assignment, definition, undefined);
   const query: TranslatedRun["query"] = async (statement) => {
     await guard.requireFor(session, needsToQuery(statement), request.sql);
-    const result = await queries.run(session, statement, request, border, guard.watch(session.principal, statement));
+    const result = await queries.run(
+      session,
+      statement,
+      { ...request, takesSets: true },
+      border,
+      guard.watch(session.principal, statement),
+    );
     assert(result.kind === "rows", "a query returns rows");
     return result.rows;
   };
