@@ -26,6 +26,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["session", "program", "rpc", "certs"],
   },
   { files: "test/e2e/prometheus/programs.test.ts", packages: ["ingest", "influxql", "http"] },
+  { files: "test/e2e/prometheus/memory.test.ts", packages: ["ingest", "influxql", "http", "proto", "common"] },
   { files: "test/e2e/sync/many-sites.test.ts", packages: ["influxql", "sync-client", "sync-server"] },
   { files: "test/e2e/access/certificate-expiry.test.ts", packages: ["rpc", "certs", "server"] },
   { files: "test/e2e/operations/open-file-limit.test.ts", packages: ["rpc", "http", "cluster", "server"] },
