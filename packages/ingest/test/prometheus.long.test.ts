@@ -49,9 +49,9 @@ it("series that outgrow the cache still reach their paths, and many of them stay
   class CountingCache extends NameCache {
     misses = 0;
 
-    override add(...name: Parameters<NameCache["add"]>): ReturnType<NameCache["add"]> {
+    override addParts(...name: Parameters<NameCache["addParts"]>): ReturnType<NameCache["addParts"]> {
       this.misses++;
-      return super.add(...name);
+      return super.addParts(...name);
     }
   }
   const cache = new CountingCache(128 * 1024);

@@ -1,4 +1,4 @@
-import { type Config, memoryShares } from "@ringtide/common";
+import { assert, type Config, memoryShares } from "@ringtide/common";
 import type { EndpointHost } from "@ringtide/session";
 import type { KnownPath } from "@ringtide/tsfile";
 import type { Layout } from "../rows/parsed-rows.ts";
@@ -22,6 +22,7 @@ class Page {
 
 const NO_PAGE = new Page(0);
 const NOT_CACHED = 2 ** 30 - 1;
+const U16_BYTES = 2;
 
 /** What the fields of a line become, given their names and types. */
 export interface Shape {
@@ -41,7 +42,7 @@ export interface Shape {
 export class Name implements KnownPath {
   scope: string | Name | undefined;
   readonly hash: number;
-  /** The page that has its bytes, including the delimiter after them. */
+  /** The page that has its bytes, including the delimiter after them, or the position of each of its parts. */
   page = NO_PAGE;
   offset = 0;
   /** A name that is not in the cache is longer than any input, so it never matches. */
@@ -82,6 +83,20 @@ export class Name implements KnownPath {
     return input.getFloat64(at + last, true) === view.getFloat64(offset + last, true);
   }
 
+  /** Like `isAt`, for a name from `addParts`. */
+  hasPartsAt(input: DataView, from: number, end: number): boolean {
+    const to = from + this.length;
+    if (to >= end) return false;
+    const { view } = this.page;
+    for (let at = from, entry = this.offset; at < to; entry += U16_BYTES) {
+      const part = view.getUint16(entry, true);
+      const length = view.getUint16(part, true);
+      if (!hasBytesAt(input, at, view, part + U16_BYTES, length)) return false;
+      at += length;
+    }
+    return true;
+  }
+
   /** Returns the fields of a line that ends with this one. */
   fieldsOfLine(): readonly string[] {
     const names = [this.text];
@@ -89,6 +104,27 @@ export class Name implements KnownPath {
     return names.reverse();
   }
 }
+
+/** True if both views have the same bytes in ranges of this length. Unlike `Name.isAt`, it is exact for any bytes. */
+export function hasBytesAt(input: DataView, at: number, own: DataView, offset: number, length: number): boolean {
+  if (length < 4) {
+    for (let i = 0; i < length; i++) if (input.getUint8(at + i) !== own.getUint8(offset + i)) return false;
+    return true;
+  }
+  const last = length - 4;
+  for (let i = 0; i < last; i += 4) if (input.getInt32(at + i, true) !== own.getInt32(offset + i, true)) return false;
+  return input.getInt32(at + last, true) === own.getInt32(offset + last, true);
+}
+
+/** A piece that many names have, such as a label. A page stores the bytes of each such object once. */
+export interface NamePart {
+  readonly bytes: Uint8Array;
+  /** False if it has only ASCII. */
+  readonly isWide: boolean;
+}
+
+/** Positions in a page must fit in 16 bits, even if each part has only two bytes. */
+export const MAX_PARTS_BYTES = 16 * 1024;
 
 const MAX_BYTES = 48 * 1024 * 1024;
 /** The memory of a name apart from its text and bytes. */
@@ -114,6 +150,8 @@ export class NameCache {
   readonly #byHash = new Map<number, Name>();
   /** The oldest page is first. Names are added to the last one. */
   readonly #pages: Page[] = [];
+  /** The parts in the last page. Each is its length and its bytes. */
+  readonly #partPositions = new Map<NamePart, number>();
   #evictions = 0;
   #usedBytes = 0;
 
@@ -131,22 +169,18 @@ export class NameCache {
     return name?.scope === scope ? name : undefined;
   }
 
-  /** `bytes` has the name and its delimiter. If they are binary, they are not from a line, and have no line breaks. */
-  add(scope: Name["scope"], hash: number, bytes: Uint8Array, text: string, isBinary = false): Name {
-    const name = new Name(scope, hash, text);
-    const page = this.#pageFor(bytes.length);
-    name.page = page;
-    page.names.push(name);
+  /** `bytes` has the name and its delimiter. */
+  add(scope: Name["scope"], hash: number, bytes: Uint8Array, text: string): Name {
     let bits = 0;
     let isComparable = true;
     for (let i = 0; i < bytes.length; i++) {
       const byte = bytes[i] as number;
       bits |= byte;
       // A line break needs a scan, which counts it. For NUL, see `isAt`.
-      if ((byte === LF && !isBinary) || byte === 0) isComparable = false;
+      if (byte === LF || byte === 0) isComparable = false;
     }
-    // A text takes one byte for each character if it is ASCII.
-    this.count(page, NAME_BYTES + (bits > 0x7f ? 2 : 1) * text.length);
+    const name = new Name(scope, hash, text);
+    const page = this.#place(name, bytes.length, bits > 0x7f);
     if (!isComparable) return name;
     name.offset = page.filledBytes;
     name.length = bytes.length;
@@ -154,6 +188,47 @@ export class NameCache {
     page.filledBytes += bytes.length;
     this.#byHash.set(hash, name);
     return name;
+  }
+
+  /** Like `add`, for a name without a delimiter that consists of these parts. They have at most MAX_PARTS_BYTES. */
+  addParts(scope: string, hash: number, parts: readonly NamePart[], text: string): Name {
+    const length = parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    assert(length <= MAX_PARTS_BYTES, "the parts of a name fit into a page");
+    const name = new Name(scope, hash, text);
+    const isWide = parts.some((part) => part.isWide);
+    const page = this.#place(name, length + 2 * U16_BYTES * parts.length, isWide);
+    const offset = page.filledBytes;
+    page.filledBytes += U16_BYTES * parts.length;
+    for (let i = 0; i < parts.length; i++) {
+      const part = parts[i] as NamePart;
+      const position = this.#partPositions.get(part) ?? this.#addPart(page, part);
+      page.view.setUint16(offset + U16_BYTES * i, position, true);
+    }
+    name.offset = offset;
+    name.length = length;
+    this.#byHash.set(hash, name);
+    return name;
+  }
+
+  /** Returns its position. */
+  #addPart(page: Page, part: NamePart): number {
+    const { bytes } = part;
+    const position = page.filledBytes;
+    page.view.setUint16(position, bytes.length, true);
+    page.bytes.set(bytes, position + U16_BYTES);
+    page.filledBytes += U16_BYTES + bytes.length;
+    this.#partPositions.set(part, position);
+    return position;
+  }
+
+  /** Puts a name into a page that has room for `pageBytes`, and counts its memory. */
+  #place(name: Name, pageBytes: number, isWide: boolean): Page {
+    const page = this.#pageFor(pageBytes);
+    name.page = page;
+    page.names.push(name);
+    // A text takes one byte for each character if it is ASCII.
+    this.count(page, NAME_BYTES + (isWide ? 2 : 1) * name.text.length);
+    return page;
   }
 
   /** Counts memory that a name of this page refers to. */
@@ -174,9 +249,11 @@ export class NameCache {
 
   #pageFor(length: number): Page {
     const last = this.#pages.at(-1);
-    if (last !== undefined && last.filledBytes + length <= last.bytes.length) return last;
+    // A long name that is not comparable leaves a large page empty.
+    if (last !== undefined && last.filledBytes + length <= Math.min(last.bytes.length, MAX_PAGE_BYTES)) return last;
     const page = new Page(Math.max(length, Math.min(MAX_PAGE_BYTES, Math.floor(this.maxBytes / MIN_PAGES))));
     this.#pages.push(page);
+    if (this.#partPositions.size > 0) this.#partPositions.clear();
     this.count(page, page.bytes.length);
     return page;
   }

@@ -1,6 +1,6 @@
 import { MAX_PATH_LENGTH, murmur3 } from "@ringtide/common";
 import { type FieldReader, fieldTag } from "@ringtide/proto";
-import { internalized, type Name, type NameCache } from "../lines/name-cache.ts";
+import { internalized, MAX_PARTS_BYTES, type Name, type NameCache } from "../lines/name-cache.ts";
 import { malformed, sortTags, taggedDevice } from "../lines/paths.ts";
 import type { Reason } from "../rows/device-values.ts";
 import { hashOf, type Label, readLabel } from "./label.ts";
@@ -39,25 +39,25 @@ export class LabelPaths {
    */
   expected(reader: FieldReader): Name | undefined {
     const name = this.#last?.next;
-    if (name?.scope !== this.#scope || !name.isAt(this.#view, reader.pos, reader.len)) return undefined;
-    reader.pos += name.length - 1;
+    if (name?.scope !== this.#scope || !name.hasPartsAt(this.#view, reader.pos, reader.len)) return undefined;
+    if (reader.buf[reader.pos + name.length] === LABEL) return undefined;
+    reader.pos += name.length;
     this.#last = name;
     return name;
   }
 
-  /**
-   * Returns the device for a range that has only labels. The byte after it is cached with them, so that they rarely match
-   * the start of a longer list.
-   */
-  find(reader: FieldReader, from: number, to: number): Name | Reason {
+  /** Returns the device for a range that has only labels, and is not the end of its series. */
+  find(reader: FieldReader, from: number, to: number): Name | string | Reason {
+    if (to - from > MAX_PARTS_BYTES) return this.deviceOf(reader, from, to);
     const cache = this.#cache;
     cache.trim();
     const hash = hashOf(this.#view, from, to, this.#seed);
     let name = cache.candidate(this.#scope, hash);
-    if (name?.length !== to + 1 - from || !name.isAt(this.#view, from, reader.len)) {
-      const device = this.deviceOf(reader, from, to);
+    if (name?.length !== to - from || !name.hasPartsAt(this.#view, from, reader.len)) {
+      const labels = this.#labelsIn(reader, from, to);
+      const device = deviceFor(this.#database, labels);
       if (typeof device !== "string") return device;
-      name = cache.add(this.#scope, hash, reader.buf.subarray(from, to + 1), device, true);
+      name = cache.addParts(this.#scope, hash, labels, device);
       name.slotHash = murmur3(device, this.#salt) | 0;
     }
     if (this.#last !== undefined) this.#last.next = name;
@@ -67,20 +67,29 @@ export class LabelPaths {
 
   /** Converts the labels among the fields in a range, without the cache. */
   deviceOf(reader: FieldReader, from: number, to: number): string | Reason {
+    return deviceFor(this.#database, this.#labelsIn(reader, from, to));
+  }
+
+  #labelsIn(reader: FieldReader, from: number, to: number): readonly Label[] {
     const { pos } = reader;
     const labels: Label[] = [];
     for (reader.pos = from; reader.pos < to; ) {
+      const start = reader.pos;
       const tag = reader.tag();
-      if (tag === LABEL) labels.push(readLabel(reader, this.#view));
+      if (tag === LABEL) labels.push(readLabel(reader, this.#view, start));
       else reader.skipField(tag, 1);
     }
     reader.pos = pos;
-    const device = pathOf(this.#database, labels);
-    return typeof device === "string" ? device : { code: device.code, message: `${shown(labels)}: ${device.message}` };
+    return labels;
   }
 }
 
-/** The mapping is stored in the paths, so it must never change. */
+function deviceFor(database: string, labels: readonly Label[]): string | Reason {
+  const device = pathOf(database, labels.slice());
+  return typeof device === "string" ? device : { code: device.code, message: `${shown(labels)}: ${device.message}` };
+}
+
+/** Sorts the labels. The mapping is stored in the paths, so it must never change. */
 function pathOf(database: string, labels: Label[]): string | Reason {
   if (labels.some(({ isText }) => !isText)) return malformed("a label is not valid UTF-8");
   const repeated = sortTags(labels);

@@ -1,6 +1,7 @@
 import { tagNode } from "@ringtide/common";
 import { type FieldReader, fieldTag } from "@ringtide/proto";
 import { strictText, textOf } from "../lines/bytes.ts";
+import { hasBytesAt, type NamePart } from "../lines/name-cache.ts";
 import type { Tag } from "../lines/paths.ts";
 
 /** The fields of a Label. */
@@ -11,7 +12,9 @@ const VALUE = fieldTag(2, "bytes");
 const SLOT_BITS = 12;
 const MAX_CACHED_BYTES = 128;
 
-export interface Label extends Tag {
+/** Its bytes are the whole field, with the tag and the length. */
+export interface Label extends Tag, NamePart {
+  readonly view: DataView;
   /** False if its name or value is not valid UTF-8. */
   readonly isText: boolean;
 }
@@ -20,25 +23,21 @@ export interface Label extends Tag {
  * Recent labels, each in the slot of its hash. There are far fewer labels than series, so this keeps a series cheap that
  * is new, or for which the cache of names has no room.
  */
-const recent = new Array<{ readonly bytes: DataView; readonly label: Label } | undefined>(1 << SLOT_BITS).fill(
-  undefined,
-);
+const recent = new Array<Label | undefined>(1 << SLOT_BITS).fill(undefined);
 
-/** Reads a Label after its tag. `view` has the reader's bytes. */
-export function readLabel(reader: FieldReader, view: DataView): Label {
+/** Reads a Label after its tag, which is at `from`. `view` has the reader's bytes. */
+export function readLabel(reader: FieldReader, view: DataView, from: number): Label {
   const outer = reader.enter();
-  const { pos: from, len: to } = reader;
+  const to = reader.len;
   const slot = hashOf(view, from, to, 0) >>> (32 - SLOT_BITS);
   const known = recent[slot];
-  const isKnown = known !== undefined && isAt(known.bytes, view, from, to);
-  const label = isKnown ? known.label : decode(reader);
-  if (!isKnown && to - from <= MAX_CACHED_BYTES)
-    recent[slot] = { bytes: new DataView(new Uint8Array(reader.buf.subarray(from, to)).buffer), label };
+  const label = known !== undefined && isAt(known, view, from, to) ? known : decode(reader, from);
+  if (label !== known && to - from <= MAX_CACHED_BYTES) recent[slot] = label;
   reader.leave(outer);
   return label;
 }
 
-function decode(reader: FieldReader): Label {
+function decode(reader: FieldReader, from: number): Label {
   let name = "";
   let value = "";
   let isText = true;
@@ -55,16 +54,13 @@ function decode(reader: FieldReader): Label {
     else value = text;
     reader.leave(outer);
   }
-  return { name, value, node: tagNode(name, value), isText };
+  const bytes = new Uint8Array(reader.buf.subarray(from, reader.len));
+  const isWide = bytes.some((byte) => byte > 0x7f);
+  return { name, value, node: tagNode(name, value), isText, bytes, view: new DataView(bytes.buffer), isWide };
 }
 
-function isAt(bytes: DataView, view: DataView, from: number, to: number): boolean {
-  const length = to - from;
-  if (bytes.byteLength !== length) return false;
-  let at = 0;
-  for (; at + 4 <= length; at += 4) if (bytes.getInt32(at, true) !== view.getInt32(from + at, true)) return false;
-  for (; at < length; at++) if (bytes.getUint8(at) !== view.getUint8(from + at)) return false;
-  return true;
+function isAt(label: Label, view: DataView, from: number, to: number): boolean {
+  return label.bytes.length === to - from && hasBytesAt(view, from, label.view, 0, to - from);
 }
 
 export function hashOf(view: DataView, from: number, to: number, seed: number): number {

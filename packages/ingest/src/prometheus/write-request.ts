@@ -157,7 +157,7 @@ export class WriteRequestReader {
     // With a target, a label is checked when it is converted, which a cached one has been.
     if (this.#target !== undefined || this.#labelBytes > MAX_LABELS_BYTES) return;
     reader.pos = afterTag;
-    readLabel(reader, this.#view);
+    readLabel(reader, this.#view, from);
   }
 
   #chooseDevice(expected: Name | undefined): void {
@@ -166,7 +166,7 @@ export class WriteRequestReader {
     const from = this.#labelsFrom;
     const to = this.#labelsTo;
     let found: Name | Reason | string;
-    if (expected?.length === to + 1 - from) found = expected;
+    if (expected?.length === to - from) found = expected;
     else if (to - from > MAX_LABELS_BYTES) found = LABELS_TOO_LONG;
     else if (this.#labelBytes === to - from && to < this.#reader.len) found = paths.find(this.#reader, from, to);
     else found = paths.deviceOf(this.#reader, from, to);
