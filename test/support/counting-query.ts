@@ -43,16 +43,18 @@ export class CountingQuery {
     return row?.values[result.columns.findIndex(({ name }) => name === column)];
   }
 
-  /** Waits until the window of the current second is written, and checks that no earlier window is missing. */
+  /** Waits until the window of the current second and all earlier ones are written. Missed windows follow the newest one. */
   async catchesUp(): Promise<void> {
     const nowMs = Date.now();
-    let starts: number[] = [];
-    await eventually("the continuous query catches up", async () => {
+    const progress = async (): Promise<object> => {
       const rows = await (await this.#session.execute("SELECT n FROM root.counting.target")).toArray();
-      starts = rows.map(({ time }) => Number(time));
-      return (starts.at(-1) ?? 0) >= nowMs;
-    });
-    expect(starts).toEqual(starts.map((_, i) => (starts[0] ?? 0) + i * 1000));
+      const starts = rows.map(({ time }) => Number(time));
+      return {
+        isCurrent: (starts.at(-1) ?? 0) >= nowMs,
+        gapsAfter: starts.slice(0, -1).filter((start, i) => starts[i + 1] !== start + 1000),
+      };
+    };
+    await expect.poll(progress).toEqual({ isCurrent: true, gapsAfter: [] });
   }
 
   async drop(): Promise<void> {
