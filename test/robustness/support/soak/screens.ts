@@ -134,7 +134,8 @@ export class Screens {
     }
     const subject = `${kind} panel on node ${node.number}, with the notes ${JSON.stringify(notes)}`;
     if (kind === "value") {
-      const value = rows[0]?.at(-1) ?? null;
+      const [, , text = null] = rows[0] ?? [];
+      const value = text === null ? null : Number(text);
       if (value !== sum) throw new Error(`${subject}: ${value} instead of ${sum}`);
     } else {
       const found = new Points();
