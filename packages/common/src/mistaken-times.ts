@@ -143,3 +143,42 @@ export function ticksLiteral(ticks: bigint | number, precision: Precision): stri
 export function endOf1970(precision: Precision): bigint {
   return SECONDS_TO_1971 * 1000n * TICKS_PER_MS[precision];
 }
+
+/** A bound that is probably mistyped if the deletion reaches from it to points with ordinary times. */
+export interface DoubtfulBound {
+  readonly side: "start" | "end";
+  readonly ticks: bigint;
+  /** The points from this time on show the mistake, if the deletion covers them. */
+  readonly ordinaryFrom: bigint;
+  /** Says what is unusual, and how to write the bound if it is right. */
+  readonly message: string;
+}
+
+/**
+ * Examines a number or a date that was typed as a bound of a deletion, and was read as `ticks`. Returns undefined for
+ * ordinary times, for signed numbers, and for the usual ways to write "no limit", such as 0, 2^63 - 1 and 9999-12-31.
+ * `exact` is a spelling of the same time that is not doubted.
+ */
+export function doubtOnBound(text: string, ticks: bigint, precision: Precision, exact: string): DoubtfulBound | undefined {
+  const doubt = (side: DoubtfulBound["side"], reason: string, ordinaryFrom = endOf1970(precision)): DoubtfulBound => ({
+    side,
+    ticks,
+    ordinaryFrom,
+    message: `${text} is probably mistyped: it ${reason}, so the deletion would cover all ${side === "start" ? "earlier" : "later"} points too. Correct or omit this bound. If it is right, write ${exact}`,
+  });
+  const yearText = /^(\d{4})[-/.]/.exec(text)?.[1];
+  if (yearText !== undefined) {
+    const year = Number(yearText);
+    const isLimit = [0, 1, 99].includes(year % 100);
+    if (isLimit || (year > 1600 && year < 2100)) return undefined;
+    return doubt(year < 1600 ? "start" : "end", `is in the year ${year}`);
+  }
+  if (!/^\d+$/.test(text) || BigInt(text) < 2n) return undefined;
+  const perSecond = 1000n * TICKS_PER_MS[precision];
+  const ofYear = (): string => `is in the year ${new Date(Number(ticks / perSecond) * 1000).getUTCFullYear()}`;
+  if (ticks < endOf1970(precision)) return doubt("start", "is a time in 1970");
+  if (ticks * 10n <= RECENT_SECONDS.to * perSecond) return doubt("start", ofYear(), RECENT_SECONDS.from * perSecond);
+  // The timestamps from 2001 to 2049 begin with 10 to 24.
+  const hasExtraDigits = String(ticks).length > USUAL_DIGITS[precision] && /^(?!10+$)(?:1|2[0-4])/.test(text);
+  return hasExtraDigits ? doubt("end", `has more digits than a time in ${unitOf(precision).name}`) : undefined;
+}

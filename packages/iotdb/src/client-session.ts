@@ -114,9 +114,13 @@ export class ClientSession {
     return this.#parts.knowsLaterTypes ? rows : withEarlierTypes(rows);
   }
 
+  get precision(): Precision {
+    return this.#parts.cluster().precision;
+  }
+
   /** Interprets a text value with the session's time zone and the cluster's precision. */
   textValue(text: string): LooseValue {
-    return textLiteral(text, { precision: this.#parts.cluster().precision, zone: this.#session.zone });
+    return textLiteral(text, { precision: this.precision, zone: this.#session.zone });
   }
 
   async parse(sql: string): Promise<Statement> {

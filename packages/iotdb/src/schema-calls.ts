@@ -1,4 +1,4 @@
-import { splitPath } from "@ringtide/common";
+import { doubtOnBound, splitPath } from "@ringtide/common";
 import {
   COMPRESSIONS,
   type CreateTimeseriesStatement,
@@ -134,6 +134,9 @@ export const schemaCalls = {
         paths: pathTexts(client.session, paths),
         from: { kind: "ticks", value: from },
         to: { kind: "ticks", value: to },
+        doubtfulBounds: [from, to].flatMap(
+          (ticks) => doubtOnBound(`${ticks}`, ticks, client.session.precision, `+${ticks} in DELETE FROM`) ?? [],
+        ),
       },
       ` from ${from} to ${to}`,
     ),

@@ -50,7 +50,7 @@ export { Margin } from "./operators/meters/margin.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
-export { timeRangesOf } from "./plan/time-ranges.ts";
+export { possibleTimeRanges, timeRangesOf } from "./plan/time-ranges.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
 export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";

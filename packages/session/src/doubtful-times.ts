@@ -1,17 +1,77 @@
-import { endOf1970, hasCode, hasWildcard, RingtideError, splitPath, ticksLiteral } from "@ringtide/common";
-import { levelsOf, parse, type SelectStatement, type Statement } from "@ringtide/sql";
+import { endOf1970, hasCode, hasWildcard, type Precision, RingtideError, splitPath, ticksOf } from "@ringtide/common";
+import { earlier, later, possibleTimeRanges, type TimeRange } from "@ringtide/query";
+import {
+  type DeleteDataStatement,
+  fixTime,
+  levelsOf,
+  type ParsedStatement,
+  parse,
+  type SelectStatement,
+  type Statement,
+} from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { View } from "./access/view.ts";
 import { existingSeries, rowsFound, type SearchOptions } from "./templates/search.ts";
 
+const YEAR_2100_MS = Date.UTC(2100, 0);
+
+type ViewOf = (patterns: readonly string[]) => View | undefined;
+
+/** A time in a statement is mistyped if one of the statement's series has a point in `range`. */
+interface TimeDoubt {
+  readonly range: TimeRange;
+  readonly message: string;
+}
+
 /**
- * `time > 2026` is an ordinary condition if timestamps are counted from 0, and a mistyped year if they are dates. Throws
- * `message` if one of the statement's series has a point after 1970. The caller has checked the privileges.
+ * `time > 2026` is an ordinary condition if timestamps are counted from 0, and a mistyped year if they are dates. Likewise,
+ * a deletion from the year 26 on is a mistake only if it would remove points of this century.
  */
-export async function requireTimesOf1970(
+export function doubtsOn(statement: ParsedStatement, now: bigint, precision: Precision): readonly TimeDoubt[] {
+  const deletion = statement.kind === "explainDeletion" ? statement.deletion : statement;
+  const ofBounds = deletion.kind === "deleteData" ? doubtsOnBounds(deletion, now, precision) : [];
+  const message = statement.doubtfulTime;
+  if (message === undefined) return ofBounds;
+  return [{ range: { from: endOf1970(precision), to: MAX_TIME }, message }, ...ofBounds];
+}
+
+function doubtsOnBounds(deletion: DeleteDataStatement, now: bigint, precision: Precision): readonly TimeDoubt[] {
+  const { doubtfulBounds, rowCondition } = deletion;
+  if (doubtfulBounds === undefined) return [];
+  const ranges = rowCondition === undefined ? [deletedRange(deletion, now)] : possibleTimeRanges(rowCondition, now);
+  const byStart = Map.groupBy(ranges, ({ from }) => from);
+  const byEnd = Map.groupBy(ranges, ({ to }) => to);
+  const ordinaryTo = ticksOf(YEAR_2100_MS, precision);
+  return doubtfulBounds.flatMap(({ side, ticks, ordinaryFrom, message }) => {
+    const [byBound, inside] = side === "start" ? [byStart, ticks + 1n] : [byEnd, ticks - 1n];
+    return [...(byBound.get(ticks) ?? []), ...(byBound.get(inside) ?? [])]
+      .map(({ from, to }) => ({ range: { from: later(from, ordinaryFrom), to: earlier(to, ordinaryTo) }, message }))
+      .filter(({ range }) => range.from <= range.to);
+  });
+}
+
+function deletedRange({ from, to }: DeleteDataStatement, now: bigint): TimeRange {
+  return {
+    from: from === undefined ? MIN_TIME : fixTime(from, now),
+    to: to === undefined ? MAX_TIME : fixTime(to, now),
+  };
+}
+
+/** Throws the message of the first doubt that the stored points confirm. The caller has checked the privileges. */
+export async function refuseMistypedTimes(
   statement: Statement,
-  message: string,
+  doubts: readonly TimeDoubt[],
   search: SearchOptions,
-  viewOf: (patterns: readonly string[]) => View | undefined,
+  viewOf: ViewOf,
+): Promise<void> {
+  for (const doubt of doubts) await requireNoPoint(statement, doubt, search, viewOf);
+}
+
+async function requireNoPoint(
+  statement: Statement,
+  { range, message }: TimeDoubt,
+  search: SearchOptions,
+  viewOf: ViewOf,
 ): Promise<void> {
   const { precision } = search;
   const { patterns, isRead } = seriesOf(statement);
@@ -19,7 +79,7 @@ export async function requireTimesOf1970(
   const exact = patterns.filter((path) => !hasWildcard(path) && splitPath(path).length > 2);
   const existing = exact.length === 0 ? new Map<string, never>() : await existingSeries(search, exact);
   const queried = patterns.filter((path) => hasWildcard(path) || existing.has(path));
-  const sql = `SELECT LAST s FROM root WHERE time >= ${ticksLiteral(endOf1970(precision), precision)} LIMIT 1`;
+  const sql = `SELECT LAST s FROM root WHERE time >= ${range.from} AND time <= ${range.to} LIMIT 1`;
   const last = parse(sql, { precision, zone: "UTC" }) as SelectStatement;
   const items = last.items.flatMap((item) =>
     queried.map((pattern) => {

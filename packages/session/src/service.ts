@@ -13,7 +13,7 @@ import { Alerts } from "./alerts/alerts.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
-import { requireTimesOf1970 } from "./doubtful-times.ts";
+import { doubtsOn, refuseMistypedTimes } from "./doubtful-times.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
@@ -273,12 +273,12 @@ export class SessionService {
     if (permitted !== undefined) await permitted;
     // Yield if necessary: checking the many paths of a long statement takes time.
     if (pacer.isDue) await pacer.pace();
-    const { doubtfulTime } = statement;
+    const doubts = doubtsOn(statement, now, this.#options.precision);
     const run = (one: Statement, how: StatementRequest) => {
       const start = () => execute(one, { ...this.#executors, session, request: how, now });
-      if (doubtfulTime === undefined) return start();
+      if (doubts.length === 0) return start();
       const viewOf = (paths: readonly string[]) => this.#guard.rights.viewOf(session.principal.name, lists(paths));
-      return requireTimesOf1970(one, doubtfulTime, this.#options, viewOf).then(start);
+      return refuseMistypedTimes(one, doubts, this.#options, viewOf).then(start);
     };
     if (request.hasChosenPolicies === true || cluster.metaState.policies.map.size === 0) return run(statement, request);
     return executeWithPolicies(statement, request, {

@@ -134,6 +134,53 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
     }
   });
 
+  const usual = String(1_779_000_000_000n * perMs);
+  const starts = ["46384", "30", usual.slice(0, -1), usual.slice(0, -2)];
+  const ends = precision === "ns" ? ["2206-05-15"] : [`${usual}0`, "2206-05-15", "'3026-05-15 10:00'"];
+
+  it.each([
+    ...[...starts, ...(precision === "ns" ? [] : ["0026-12-28", "'0226-12-28'", "1026-01-01"])].flatMap((start) => [
+      `time > ${start}`,
+      `${start} <= time AND time < now() + 1000d`,
+      `NOT time < ${start}`,
+      `time BETWEEN ${start} AND 2026-05-15`,
+      `time > ${start} AND v > 0`,
+      `v = 7 OR (time > ${start} AND v > 0)`,
+    ]),
+    ...ends.flatMap((end) => [`time < ${end}`, `time > 2026-05-15 AND time <= ${end}`, `time = 1 OR time < ${end}`]),
+  ])("refuses to delete the points of 2026 WHERE %s", async (condition) => {
+    for (const statement of ["DELETE", "EXPLAIN DELETE"])
+      expect(await refusal(db.run(`${statement} FROM root.p.d WHERE ${condition}`))).toMatch(
+        /^SQL_SEMANTIC.*(?:probably mistyped|looks like)/,
+      );
+    expect(await db.values("SELECT v FROM root.p.d")).toEqual([1, 2]);
+  });
+
+  it.each([
+    ["time < 46384", [2, 3, 4]],
+    ["time > 5 AND time < 46384", [2, 3, 4]],
+    ["time IN (1000, 5000)", [2, 3, 4]],
+    ["time < 46384 OR time > 2206-05-15", [2, 3]],
+    ["time > 1975-01-01 AND time < 2027-01-01", [1, 4]],
+    ["time > +46384", [1]],
+    ["time > 0 AND time < 2100-01-01", [4]],
+    ["time < 9223372036854775807", []],
+    ["time < 2199-12-31", [4]],
+    ["v > 46384 OR v = 3", [1, 2, 4]],
+  ])("deletes WHERE %s", async (condition, left) => {
+    await db.run(
+      "INSERT INTO root.p.mixed(time, v) VALUES (1000, 1), (1980-01-01, 2), (2026-05-01, 3), (2250-01-01, 4)",
+    );
+    await db.run(`DELETE FROM root.p.mixed WHERE ${condition}`);
+    expect(await db.values("SELECT v FROM root.p.mixed")).toEqual(left);
+  });
+
+  it("deletes from a small number on if the series are counted from 0", async () => {
+    await db.run("INSERT INTO root.p.ticks(time, v) VALUES (46384, 1), (46385, 2)");
+    await db.run("DELETE FROM root.p.ticks WHERE time > 46384");
+    expect(await db.values("SELECT v FROM root.p.ticks")).toEqual([1]);
+  });
+
   it("takes any timestamp with a plus sign, as a date, or as a parameter", async () => {
     const ticks = 1_780_028_800n * perMs;
     await db.run(`INSERT INTO root.p.early(time, v) VALUES (+${ticks}, 1), (+2026, 2), (2026-05-01, 3)`);

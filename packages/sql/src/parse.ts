@@ -1,4 +1,4 @@
-import { hasSeparator, MAX_STATEMENT_LENGTH, RingtideError } from "@ringtide/common";
+import { type DoubtfulBound, doubtOnBound, hasSeparator, MAX_STATEMENT_LENGTH, RingtideError } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.ts";
 import { isBoundName } from "./grammar/bound-values.ts";
@@ -244,10 +244,19 @@ function parseTokens(tokens: IToken[], options: ParseOptions): ParsedStatement {
     doubt ??= new Fault("SQL_SEMANTIC", place, message);
   };
   const needsUniqueTimes = options.checksTimes === true && writesOrDeletes(tokens);
-  grammar.begin(tokens, { ...options, needsUniqueTimes, onDoubtfulTime });
+  const bounds: DoubtfulBound[] = [];
+  const noteBound = (text: string, ticks: bigint): void => {
+    const bound = doubtOnBound(text, ticks, options.precision, ticks < 0n ? `${ticks}` : `+${ticks}`);
+    if (bound !== undefined) bounds.push(bound);
+  };
+  const onTimeBound = needsUniqueTimes ? noteBound : undefined;
+  grammar.begin(tokens, { ...options, needsUniqueTimes, onDoubtfulTime, onTimeBound });
   const statement = grammar.statement();
   const [error] = grammar.errors;
-  if (error === undefined) return doubt === undefined ? statement : withDoubt(statement, doubt);
+  if (error === undefined) {
+    const checked = bounds.length === 0 ? statement : withBounds(statement, bounds);
+    return doubt === undefined ? checked : withDoubt(checked, doubt);
+  }
   const found = tokens.indexOf(error.token);
   throw syntaxFault(tokens, found < 0 ? tokens.length : found, options);
 }
@@ -255,6 +264,12 @@ function parseTokens(tokens: IToken[], options: ParseOptions): ParsedStatement {
 function writesOrDeletes(tokens: readonly IToken[]): boolean {
   const type = tokens.find(({ tokenType }) => tokenType !== K.EXPLAIN && tokenType !== K.VERBOSE)?.tokenType;
   return type === K.INSERT || type === K.DELETE;
+}
+
+function withBounds(statement: Statement, doubtfulBounds: readonly DoubtfulBound[]): Statement {
+  if (statement.kind === "explainDeletion" && statement.deletion.kind === "deleteData")
+    return { ...statement, deletion: { ...statement.deletion, doubtfulBounds } };
+  return statement.kind === "deleteData" ? { ...statement, doubtfulBounds } : statement;
 }
 
 function withDoubt(statement: Statement, doubt: Fault): ParsedStatement {

@@ -23,6 +23,25 @@ it.each(["V_0_13", "V_1_0"] as const)(
   },
 );
 
+it("an IoTDB client cannot delete everything with a bound in another unit", async () => {
+  const [node] = (await sharedCluster()).nodes;
+  const client = await IotdbClient.connect(node?.iotdb ?? "", "V_1_0");
+  onTestFinished(() => client.close());
+  await client.execute("INSERT INTO root.undo.units(time, s) VALUES (1780028800000, 1)");
+  const remove = (from: bigint, to: bigint) =>
+    client.call("deleteData", { request: { paths: ["root.undo.units.s"], from, to } });
+  const refusals = [
+    await remove(1_790_000_000n, 2n ** 63n - 1n),
+    await remove(0n, 1_770_000_000_000_000_000n),
+    (await client.execute("DELETE FROM root.undo.units.s WHERE time > 1790000000")).status,
+    (await client.execute("DELETE FROM root.undo.units.s WHERE time < 1770000000000000")).status,
+  ];
+  for (const { message } of refusals) expect(message).toContain("is probably mistyped");
+  const { status } = await client.execute("DELETE FROM root.undo.units.s WHERE time > +1790000000");
+  expect(status.code).toBe(200);
+  expect((await remove(0n, 2n ** 63n - 1n)).code).toBe(200);
+});
+
 it("the REST API sends the UNDO statement in a header, because programs compare the body", async () => {
   const [node] = (await sharedCluster()).nodes;
   const post = (sql: string) =>

@@ -1,6 +1,13 @@
 /* InfluxDB reads `time > 2026-12-28` and `time > 1780028800` as nanoseconds in 1970, and deletes everything. */
 
-import { endOf1970, mistakeInNumber, mistakeInSpan } from "@ringtide/common";
+import {
+  type DoubtfulBound,
+  doubtOnBound,
+  endOf1970,
+  mistakeInNumber,
+  mistakeInSpan,
+  TICKS_PER_MS,
+} from "@ringtide/common";
 import { mistakeInArithmetic } from "@ringtide/sql";
 import type { Binary, Expression } from "../ast.ts";
 import { type Clock, folded } from "../select/constants.ts";
@@ -33,6 +40,26 @@ export function checkTimes(condition: Expression | undefined, range: Range, cloc
       );
     checkSpans(bound, clock);
   }
+}
+
+/** Returns the doubt on a start that is a number such as 46384. `ticks` is that start in the cluster's precision. */
+export function doubtsOnStart(
+  condition: Expression | undefined,
+  ticks: bigint,
+  clock: Clock,
+): readonly DoubtfulBound[] {
+  if (condition?.kind !== "binary") return [];
+  const { operator, left, right } = condition;
+  if (operator === "and" || operator === "or")
+    return [left, right].flatMap((side) => doubtsOnStart(side, ticks, clock));
+  const [time, bound] = isTime(left) ? [left, right] : [right, left];
+  const isStart = operator.startsWith(time === left ? ">" : "<");
+  if (!isTime(time) || !isStart || bound.kind !== "integer") return [];
+  const doubt = doubtOnBound(`${bound.value}`, bound.value, "ns", "it as a date in single quotes");
+  if (doubt === undefined) return [];
+  const ordinaryFrom = (doubt.ordinaryFrom / TICKS_PER_MS.ns) * TICKS_PER_MS[clock.precision];
+  // Another condition may have set a later start.
+  return ticks < ordinaryFrom ? [{ ...doubt, ticks, ordinaryFrom }] : [];
 }
 
 /** True for `time > -7d`, `time > 7d` and `time > 1780028800ms`, but not for `time > 5s` or a range within 1970. */

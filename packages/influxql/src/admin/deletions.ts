@@ -21,7 +21,7 @@ import { conditionOf } from "../select/condition.ts";
 import { exactRange, hasTimeBesideOr, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
 import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
-import { checkTimes } from "./deletion-times.ts";
+import { checkTimes, doubtsOnStart } from "./deletion-times.ts";
 
 export async function dropDatabase(
   { name, place }: StatementOf<"dropDatabase">,
@@ -59,6 +59,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const { from, to } = ticksIn(range, context);
   const startsEarlier = from <= to && from < ticksIn(exactRange(deletion.where, context), context).from;
   const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
+  const doubtfulBounds = doubtsOnStart(deletion.where, from, context);
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
   if (hasTimeBesideOr(deletion.where))
@@ -75,7 +76,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
     };
     const statement: DeletionStatement =
       kind === "delete"
-        ? { kind: "deleteData", ...series, ...times, removesEmpty: true }
+        ? { kind: "deleteData", ...series, ...times, doubtfulBounds, removesEmpty: true }
         : { kind: "deleteTimeseries", ...series };
     const result = await context.perform(statement, shown);
     if (result.kind !== "done") continue;

@@ -10,10 +10,17 @@ type Ranges = readonly TimeRange[];
 
 /** Returns the times at which a condition holds, or undefined unless it only compares the time with constants. */
 export function timeRangesOf(condition: Expression, now: bigint): Ranges | undefined {
-  return rangesOf(predicateOf(condition, { now, expand: (name) => [name] }));
+  return rangesOf(predicateOf(condition, { now, expand: (name) => [name] }), undefined);
 }
 
-function rangesOf(predicate: Predicate): Ranges | undefined {
+/** Returns the times at which each alternative of a condition may hold, whatever the values are. They can overlap. */
+export function possibleTimeRanges(condition: Expression, now: bigint): readonly TimeRange[] {
+  const ofAlternatives = (predicate: Predicate): readonly TimeRange[] =>
+    predicate.kind === "or" ? predicate.operands.flatMap(ofAlternatives) : (rangesOf(predicate, complement([])) ?? []);
+  return ofAlternatives(predicateOf(condition, { now, expand: (name) => [name] }));
+}
+
+function rangesOf(predicate: Predicate, ofValues: Ranges | undefined): Ranges | undefined {
   switch (predicate.kind) {
     case "time":
       if (predicate.comparison === "!=") return complement([{ from: predicate.time, to: predicate.time }]);
@@ -24,12 +31,12 @@ function rangesOf(predicate: Predicate): Ranges | undefined {
     }
     case "and":
     case "or": {
-      const operands = predicate.operands.map(rangesOf);
+      const operands = predicate.operands.map((operand) => rangesOf(operand, ofValues));
       if (!operands.every((ranges) => ranges !== undefined)) return undefined;
       return predicate.kind === "or" ? union(operands.flat()) : complement(union(operands.flatMap(complement)));
     }
     default:
-      return undefined;
+      return ofValues;
   }
 }
 

@@ -4,14 +4,13 @@ import {
   hasCode,
   isPrefixPath,
   PathPattern,
-  type Precision,
   parentOf,
   RingtideError,
   splitPath,
 } from "@ringtide/common";
-import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
-import { encodeTagCondition, type Note, plainNote, requiredTagKeys, warningNote } from "@ringtide/query";
-import { callsIn, type Expression, notesOnTagNodes } from "@ringtide/sql";
+import type { SeriesFilter } from "@ringtide/engine";
+import { encodeTagCondition, type Note, plainNote, requiredTagKeys } from "@ringtide/query";
+import { type Expression, notesOnTagNodes } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { needsToDelete, on, type StatementOf } from "../access/needs.ts";
 import type { View } from "../access/view.ts";
@@ -36,29 +35,25 @@ const KEY_CHECK_MS = 3000;
 /** The list of deletions stores the encoded condition, and has room for 4 MiB. */
 const MAX_CONDITION_LENGTH = 1024 * 1024;
 
-/** Programs pass a time near the maximum to mean no limit. */
-const OPEN_END = 2n ** 62n;
-
 /** Works out which series a deletion may reach, runs it, and adds the notes about tags. */
 export async function withReach(
   statement: Deletion,
   context: DeletionContext,
   run: (reach: DeletionReach) => Promise<Written & { readonly notes?: readonly Note[] }>,
 ): Promise<Written & { readonly notes: readonly Note[] }> {
-  const { cluster, guard, session } = context;
+  const { guard, session } = context;
   const { name } = session.principal;
   const patterns = statement.paths.map(({ text }) => new PathPattern(text));
   const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: parentOf(nodes) } : []));
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
-  const notes = [...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {
     const written = await run({ aliasesCount: mayDeleteDevices });
-    return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement).map(plainNote), ...notes] };
+    return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement).map(plainNote)] };
   }
 
   const view = guard.viewOf(session.principal, needsToDelete(statement));
   const filter = await filterOf(statement.tagCondition, patterns, view, context);
-  notes.push(...(await checkKeys(statement, view, context)));
+  const notes = [...(await checkKeys(statement, view, context))];
   const isPart = filter.scope !== undefined;
   // An alias cannot lead out of a scope, which applies to the real paths.
   const aliasesCount = isPart || (mayDeleteDevices && guard.rights.aliasesCount(name, "READ_TIMESERIES", devices));
@@ -68,21 +63,6 @@ export async function withReach(
     notes.unshift(plainNote("nothing matches the path and the condition, so nothing was deleted"));
   if (isPart) notes.push(plainNote(`the deletion is limited to what user ${name} may read; there may be more`));
   return { ...written, notes };
-}
-
-/** SQL cannot truncate the nanoseconds of a line, because an integer always counts ticks. */
-function notesOnUnit(deletion: Deletion, precision: Precision): readonly Note[] {
-  if (deletion.kind !== "deleteData") return [];
-  const { from, to, rowCondition } = deletion;
-  const inputs = rowCondition === undefined ? [] : callsIn(rowCondition).flatMap((call) => call.inputs);
-  const times = [from, to, ...inputs.map((input) => (input.kind === "constant" ? input.value : undefined))];
-  if (!times.some((time) => time?.kind === "ticks" && time.value > LAST_TICKS[precision] && time.value < OPEN_END))
-    return [];
-  return [
-    warningNote(
-      `a time in the condition is after the year 9999, because integers count ${precision}: convert it, or write a date`,
-    ),
-  ];
 }
 
 /** The user must be allowed to delete all that they can read in the paths, or a SELECT would still show some of it. */

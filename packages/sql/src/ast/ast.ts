@@ -1,4 +1,4 @@
-import type { BoundValue, DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
+import type { BoundValue, DoubtfulBound, DroppedOwner, PolicyChange, Precision } from "@ringtide/common";
 import type { TypeName } from "../catalogue/data-types.ts";
 import type { Comparison, FunctionName } from "../catalogue/functions.ts";
 import type { Syntax } from "../syntax.ts";
@@ -343,7 +343,7 @@ export interface DeletedSeries {
   readonly paths: readonly PathText[];
   /** Chooses among the series of the paths, as in SELECT. */
   readonly tagCondition?: Expression;
-  /** Set by InfluxQL: as in InfluxDB, a tag key that no series has is never an error. */
+  /** Set by InfluxQL, which checks the tag keys itself, because a statement may become several deletions. */
   readonly allowsUnknownKeys?: boolean;
 }
 
@@ -351,6 +351,8 @@ export interface DeleteDataStatement extends DeletedSeries {
   readonly kind: "deleteData";
   /** Also removes the devices that are left without points, where EXPIRE_SERIES is set. It has no syntax. */
   readonly removesEmpty?: true;
+  /** The times in WHERE that may be mistyped. The stored points decide. */
+  readonly doubtfulBounds?: readonly DoubtfulBound[];
   /** Replaces the bounds if WHERE tests values or has several time ranges. It is evaluated for each device. */
   readonly rowCondition?: Expression;
   /** Both bounds are inclusive. Undefined means unbounded. */
@@ -610,6 +612,8 @@ export interface ParseOptions {
   readonly bound?: readonly BoundValue[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
   readonly onDoubtfulTime?: (message: string, place: Place) => void;
+  /** Set by the parser for a deletion, to learn of each number or date that the time is compared with. */
+  readonly onTimeBound?: ((text: string, ticks: bigint) => void) | undefined;
 }
 
 export type ParsedStatement = Statement & {

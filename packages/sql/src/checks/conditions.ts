@@ -106,9 +106,17 @@ function simpleTest(name: FunctionName, subject: Operand, objects: readonly Oper
   for (const object of objects) {
     const value = constantOf(object, options);
     if (isTime || isTag) options.onLiteral?.(isTime ? "compared time" : "tag value", object.place, value);
+    if (isTime && value.kind === "ticks") options.onTimeBound?.(textOfTime(object), value.value);
     inputs.push({ kind: "constant", value });
   }
   return callOf(name, inputs);
+}
+
+/** Returns a number or a date as it was typed, and an empty text for any other time. */
+function textOfTime(operand: Operand): string {
+  if (operand.kind === "integer") return operand.text;
+  if (operand.kind === "string") return unquote(operand.token).trim();
+  return operand.kind === "date" ? operand.token.image : "";
 }
 
 /** Checks and reads a literal as a comparison with the time does. */
