@@ -42,8 +42,7 @@ it.each([
   ["DELETE FROM /^n/", "m,h=a m,h=b m,h=c"],
   ["DROP SERIES FROM m, n WHERE h =~ /a|c/", "m,h=b n"],
   ["DROP SERIES WHERE _name != 'm' OR h = 'b'", "m,h=a m,h=c"],
-  ["DROP SERIES FROM m WHERE absent != 'a'", "n n,h=a"],
-  ["DELETE FROM m WHERE absent !~ /a/", "n n,h=a"],
+  ["DROP SERIES FROM m WHERE absent = 'a' OR h = 'b'", "m,h=a m,h=c n n,h=a"],
   ["DROP MEASUREMENT m", "n n,h=a"],
 ])("%s leaves %s, and can be undone", async (statement, left) => {
   const before = await points();
@@ -104,12 +103,33 @@ it.each([
   ['DELETE FROM m WHERE h != "a"', "single quotes"],
   ["DELETE FROM m WHERE h > 'a'", "invalid tag comparison operator"],
   ["DELETE WHERE 'm' != _name", "left side"],
+  ["DROP SERIES FROM m WHERE absent != 'a'", "no series has the tag absent"],
+  ["DELETE FROM m WHERE absent !~ /a/", "no series has the tag absent"],
+  ["DELETE FROM m WHERE h = 'a' AND absent =~ /.*/", "no series has the tag absent"],
+  ["DROP SERIES WHERE _name = 'm' OR H = ''", "no series has the tag H (did you mean h?)"],
+  ["DELETE FROM m WHERE h = 'a' OR time < 2ms", "send one statement for each side"],
+  ["DELETE FROM m WHERE h = 'b' OR (h = 'a' AND time < 2ms)", "send one statement for each side"],
   ["DELETE FROM year.m", "retention policy not supported"],
   ["DROP SERIES FROM m WHERE time > 0", "doesn't support time"],
 ])("%s deletes nothing", async (statement, message) => {
   expect((await client.ask(statement)).error).toContain(message);
   expect(await seriesKeys()).toBe(ALL);
 });
+
+it("deletes nothing from a measurement that does not exist, whatever tag the condition names", async () => {
+  await remove("DROP SERIES FROM missing WHERE other != 'a'");
+  expect(await seriesKeys()).toBe(ALL);
+});
+
+it.each(["time > 46384", "46384 <= time AND time < now()", "time > 179002880000000000"])(
+  "DELETE WHERE %s does not delete the points of 2026",
+  async (condition) => {
+    const own = clientOf("mistyped");
+    await own.write("m v=1 1780028800000");
+    expect((await own.ask(`DELETE FROM m WHERE ${condition}`)).error).toContain("is probably mistyped");
+    expect(await own.rows("SELECT v FROM m")).toEqual([[1780028800000, 1]]);
+  },
+);
 
 it("another node sees at once that a deleted field has become a tag", async () => {
   const own = clientOf("retyped");

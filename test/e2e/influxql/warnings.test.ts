@@ -55,17 +55,14 @@ it("INTO reports the rows that overwrite each other", async () => {
   expect(await notesOf("SELECT small INTO copied FROM m GROUP BY *")).toBe("");
 });
 
-it.each([
-  ["h = 'a' OR time < 2ms", true, [2, 3, 4]],
-  ["h = 'b' OR (h = 'a' AND time < 2ms)", true, [2, 4]],
-  ["(h = 'a' OR h = 'b') AND time < 2ms", false, [2, 4]],
-  ["(h = 'a' AND time < 2ms) OR (h = 'b' AND time < 2ms)", false, [2, 4]],
-])("DELETE WHERE %s warns if OR does not limit the condition on time", async (condition, warns, left) => {
-  await client.write(["d,h=a v=1 1", "d,h=a v=2 2", "d,h=b v=3 1", "d,h=b v=4 2"]);
-  const warnings = await warningsOf(`DELETE FROM d WHERE ${condition}`);
-  expect(warnings).toMatch(warns ? /^OR with a condition on time acts as AND/ : /^$/);
-  expect((await client.rows("SELECT v FROM d GROUP BY h")).map(([, value]) => value)).toEqual(left);
-});
+it.each(["(h = 'a' OR h = 'b') AND time < 2ms", "(h = 'a' AND time < 2ms) OR (h = 'b' AND time < 2ms)"])(
+  "DELETE WHERE %s has no warning",
+  async (condition) => {
+    await client.write(["d,h=a v=1 1", "d,h=a v=2 2", "d,h=b v=3 1", "d,h=b v=4 2"]);
+    expect(await warningsOf(`DELETE FROM d WHERE ${condition}`)).toBe("");
+    expect((await client.rows("SELECT v FROM d GROUP BY h")).map(([, value]) => value)).toEqual([2, 4]);
+  },
+);
 
 it.each([
   ["INTO n FROM m", "warned", /^$/],

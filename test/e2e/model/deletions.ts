@@ -24,9 +24,9 @@ function rangeAround({ dice }: History, point: Point, unit = "") {
   };
 }
 
-/** A condition on the tag in the path, or on the stored tag. SQL refuses `!=` for a key that no series has. */
-function tagCondition({ dice, model }: History, point: Point) {
-  const hasTags = model.stored.some((other) => other.policy === point.policy && model.lineOf(other) !== "");
+/** A condition on the tag in the path, or on the stored tag. `!=` is refused for a key that no series in `shared` has. */
+function tagCondition({ dice, model }: History, point: Point, shared: "policy" | "measurement" = "policy") {
+  const hasTags = model.stored.some((other) => other[shared] === point[shared] && model.lineOf(other) !== "");
   if (!hasTags || dice.chance(0.2))
     return { key: "host", test: `= '${point.host}'`, matches: ({ host }: Device): boolean => host === point.host };
   const isKept = model.lineOf(point) === "keep";
@@ -145,7 +145,7 @@ export const DELETIONS: Readonly<Record<string, Choice>> = {
   },
 
   "DROP SERIES"(history, point) {
-    const { key, test, matches } = tagCondition(history, point);
+    const { key, test, matches } = tagCondition(history, point, "measurement");
     return {
       language: "influxql",
       statement: `DROP SERIES FROM ${point.measurement} WHERE ${key} ${test}`,

@@ -10,7 +10,7 @@ import {
   RingtideError,
   withoutSite,
 } from "@ringtide/common";
-import { closestName, type Note, nodesListedAs, noteText } from "@ringtide/query";
+import { closestName, type Note, nodesListedAs, noteText, requiredTagKeys } from "@ringtide/query";
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -54,6 +54,11 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const policies = await policyPaths(context);
   const { range, rest } = splitWhere(deletion.where, context);
   checkTimes(deletion.where, range, context);
+  if (hasTimeBesideOr(deletion.where))
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      "OR cannot join a condition on time to one on tags in a deletion: send one statement for each side",
+    );
   if (kind === "dropSeries" && (range.from ?? range.to) !== undefined)
     throw new RingtideError("SQL_SEMANTIC", "DROP SERIES doesn't support time in WHERE clause");
   const { from, to } = ticksIn(range, context);
@@ -62,22 +67,24 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const doubtfulBounds = doubtsOnStart(deletion.where, from, context);
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
-  if (hasTimeBesideOr(deletion.where))
-    context.warn(
-      "OR with a condition on time acts as AND, so only points that match both sides were deleted: send one statement for each side",
-    );
   const knownTags = new Set<string>();
-  for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, knownTags, context)) {
+  const statements: DeletionStatement[] = [];
+  const { targets, hasSeries } = await targetsOf({ ...deletion, where: rest }, policies, knownTags, context);
+  for (const { patterns, where } of targets) {
     const condition = conditionOf(where, ({ name }) => ({ sql: tag(name), type: "tag" }));
     if (condition === false || patterns.length === 0) continue;
     const series = {
       paths: patterns.map((text) => ({ text, place })),
-      ...(condition !== true && { tagCondition: condition, allowsUnknownKeys: true }),
+      ...(condition !== true && { tagCondition: condition }),
     };
     const statement: DeletionStatement =
       kind === "delete"
         ? { kind: "deleteData", ...series, ...times, doubtfulBounds, removesEmpty: true }
         : { kind: "deleteTimeseries", ...series };
+    if (hasSeries) await requireTags(statement, knownTags, context);
+    statements.push({ ...statement, allowsUnknownKeys: true });
+  }
+  for (const statement of statements) {
     const result = await context.perform(statement, shown);
     if (result.kind !== "done") continue;
     const { notes = [] } = result;
@@ -86,8 +93,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
       else context.note(noteText(note));
     }
     const unknown = testedKeys(rest).find((key) => key !== NAME && !knownTags.has(key));
-    if (unknown !== undefined && result.affected > 0)
-      context.warn(withUndo(unknownTagWarning(unknown, knownTags), notes));
+    if (unknown !== undefined && result.affected > 0) context.warn(withUndo(unknownTag(unknown, knownTags), notes));
     if (startsEarlier && result.affected > 0) {
       const warning = `the time in the condition was truncated to the cluster's precision, so the deletion includes the time ${from} ${context.precision}`;
       context.warn(withUndo(warning, notes));
@@ -95,11 +101,24 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   }
 }
 
-/** InfluxDB runs such a statement, so it cannot be refused. The `influx` shell shows warnings, but no headers. */
-function unknownTagWarning(key: string, knownTags: ReadonlySet<string>): string {
+/** Throws if a comparison is true for every series only because its key is misspelled, as in `hots != 'a'`. */
+async function requireTags(
+  statement: DeletionStatement,
+  knownTags: ReadonlySet<string>,
+  { caller }: StatementContext,
+): Promise<void> {
+  const { clock } = caller.node.cluster.coordinator.writeDeadline();
+  const [unknown] = (await requiredTagKeys(statement, clock)).difference(knownTags);
+  if (unknown === undefined) return;
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `${unknownTag(unknown, knownTags)}, and a missing tag equals the empty string, so the comparison matches every series: correct or remove it`,
+  );
+}
+
+function unknownTag(key: string, knownTags: ReadonlySet<string>): string {
   const meant = closestName(key, knownTags);
-  const guess = meant === undefined ? "" : ` (did you mean ${meant}?)`;
-  return `no series has the tag ${key}${guess}. A missing tag equals the empty string, so this may have deleted more than intended`;
+  return `no series has the tag ${key}${meant === undefined ? "" : ` (did you mean ${meant}?)`}`;
 }
 
 function withUndo(warning: string, notes: readonly Note[]): string {
@@ -149,13 +168,16 @@ interface Target {
   readonly where: Expression | undefined;
 }
 
-/** There are several targets only if `_name` gives measurements different conditions. */
+/**
+ * There are several targets only if `_name` gives measurements different conditions. `hasSeries` is true if the tags of
+ * the measurements were read, and there is such a measurement.
+ */
 async function targetsOf(
   deletion: Deletion,
   policies: readonly string[],
   knownTags: Set<string>,
   context: StatementContext,
-): Promise<readonly Target[]> {
+): Promise<{ readonly targets: readonly Target[]; readonly hasSeries: boolean }> {
   const { sources, where } = deletion;
   const keys = new Set(testedKeys(where));
   const named = sources.map(({ name }) => name).filter((name) => typeof name === "string");
@@ -165,6 +187,7 @@ async function targetsOf(
     keys.size > 0 || hasPatterns
       ? await measurementsOf(deletion, keys, policies, knownTags, context)
       : new Map<string, never>();
+  const hasSeries = found.size > 0;
   // Policies and measurements that do not exist count too: undoing an earlier deletion must not restore what this one covers.
   const covered = Array.from(new Set([...policies, ...droppedPolicyPaths(context)]));
   if (hasPatterns || keys.has(NAME)) {
@@ -174,10 +197,12 @@ async function targetsOf(
       return Array.from(new Set([...(found.get(name) ?? []), ...written]));
     };
     const groups = await byNameTests(where, Array.from(found.keys()), context);
-    return groups.map(({ names, where }) => ({ patterns: names.flatMap(patternsFor), where }));
+    return { targets: groups.map(({ names, where }) => ({ patterns: names.flatMap(patternsFor), where })), hasSeries };
   }
-  if (sources.length === 0) return [{ patterns: covered.map((path) => `${path}.**`), where }];
-  return [{ patterns: covered.flatMap((path) => named.flatMap((name) => patternsOf(path, name, context))), where }];
+  const patterns = covered.flatMap((path) =>
+    sources.length === 0 ? `${path}.**` : named.flatMap((name) => patternsOf(path, name, context)),
+  );
+  return { targets: [{ patterns, where }], hasSeries };
 }
 
 function mayReadAndDelete(path: string, { caller: { principal, node } }: StatementContext): boolean {
