@@ -117,6 +117,7 @@ describe("beside a site whose default retention policy is unknown", () => {
     ["SELECT mean(temp) FROM /.*/ WHERE site != 's07'", [8, 18]],
     ["SELECT mean(temp) FROM oven WHERE time > 2s", [8]],
     ["SELECT mean(temp) FROM room", [18]],
+    ["SELECT mean(temp) FROM autogen.oven GROUP BY site", [7, 8]],
     ["SELECT max(mean) FROM (SELECT mean(temp) FROM oven GROUP BY site) WHERE site = 's08'", [8]],
     ["SELECT mean(temp) FROM year.oven", [70]],
     ["SHOW FIELD KEYS FROM oven", ["float"]],
@@ -128,16 +129,12 @@ describe("beside a site whose default retention policy is unknown", () => {
 
   const unknown = /root\.site:s07 has several retention policies.*name a policy/;
 
-  it("a comparison of the sites has the others, and names the missing one", async () => {
-    const [result] = (await at("plant").ask("SELECT mean(temp) FROM oven, kiln GROUP BY site")).results;
-    expect(result?.series?.map(({ tags, values }) => [tags, values])).toEqual([[{ site: "s08" }, [[0, 8]]]]);
-    expect(result?.messages?.[0]?.text).toMatch(unknown);
-  });
-
   it.each([
     "SELECT mean(temp) FROM oven",
     "SELECT temp FROM oven WHERE site = 's07'",
     "SELECT * FROM kiln",
+    "SELECT mean(temp) FROM oven, kiln GROUP BY site",
+    "SELECT mean(temp) FROM oven GROUP BY *",
     "SELECT temp INTO plants..whole FROM oven GROUP BY site",
   ])("refuses %s", async (statement) => {
     expect((await at("plant").ask(statement)).error).toMatch(unknown);
@@ -156,10 +153,11 @@ describe("beside a site whose default retention policy is unknown", () => {
     expect(await (await read()).text()).toMatch(unknown);
   });
 
-  it("a new continuous query reads the default of the others, and says so", async () => {
-    const select = "SELECT mean(temp) INTO plants..ovens FROM oven GROUP BY time(1h), site";
-    const statement = `CREATE CONTINUOUS QUERY ovens ON plant RESAMPLE EVERY 1s FOR 3h BEGIN ${select} END`;
-    expect((await at("plant").ask(statement)).results[0]?.messages?.[0]?.text).toMatch(/root\.site:s07.*autogen/);
+  it("a new continuous query must name its policy", async () => {
+    const create = (source: string) =>
+      `CREATE CONTINUOUS QUERY ovens ON plant RESAMPLE EVERY 1s FOR 3h BEGIN SELECT mean(temp) INTO plants..ovens FROM ${source} GROUP BY time(1h), site END`;
+    expect((await at("plant").ask(create("oven"))).error).toMatch(/root\.site:s07 has not reported.*name the policy/);
+    await at("plant").series(create("autogen.oven"));
     await expect.poll(() => valuesOf("plants", "SELECT mean FROM ovens")).toEqual([8]);
   });
 });

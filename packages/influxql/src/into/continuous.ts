@@ -3,7 +3,7 @@
 import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
 import type { MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
-import { defaultsOf, listDatabases, type PolicyName, policyName, unknownDefault } from "../names/databases.ts";
+import { defaultsOf, listDatabases, type PolicyName, policyName } from "../names/databases.ts";
 import { testsTime } from "../select/time-range.ts";
 import { textTable } from "../show/tables.ts";
 import { continuousQueryText, identifier } from "../syntax/print.ts";
@@ -73,20 +73,22 @@ function qualified({ database, body }: StatementOf<"createContinuousQuery">, con
   return { ...body, target: complete(body.target, false), select: completeAll(body.select) };
 }
 
-/** Completes the name with the default policy of all sites for which that is known. Throws if they differ. */
+/** Completes the name with the default policy of all sites. Throws if one is unknown, or if they differ. */
 function commonPolicy(name: PolicyName, context: StatementContext): PolicyName {
   if (name.policy !== "") return name;
   const database = existingDatabase(name.database, context.caller.node.cluster.metaState.databases);
   const { known, undecidedSites } = defaultsOf(database);
-  if (known.length === 0 && undecidedSites[0] !== undefined) throw unknownDefault(undecidedSites[0]);
+  if (undecidedSites[0] !== undefined)
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `${undecidedSites[0]} has not reported its default retention policy, and has several: name the policy in FROM`,
+    );
   const [policy = database.defaultPolicy, other] = new Set(known.map((one) => one.policy));
   if (other !== undefined)
     throw new RingtideError(
       "SQL_SEMANTIC",
       `the sites of ${name.database} have different default retention policies: name each in FROM, such as ${policy} and ${other}`,
     );
-  for (const site of undecidedSites)
-    context.warn(`${site} has not reported its default retention policy: the query reads ${policy} there too`);
   return { ...name, policy };
 }
 

@@ -4,7 +4,7 @@ import type { SelectIntoStatement } from "@ringtide/sql";
 import type { Expression, Pattern, SelectInto, Target } from "../ast.ts";
 import type { Context } from "../context.ts";
 import { type PolicyName, policyName } from "../names/databases.ts";
-import { checkCopy } from "../select/ambiguity.ts";
+import { refuseAmbiguous } from "../select/ambiguity.ts";
 import { namesOfTop } from "../select/calls.ts";
 import { invalid } from "../select/errors.ts";
 import { columnNames, nameOf, subjectOf } from "../select/fields.ts";
@@ -57,7 +57,7 @@ export async function* intoStatements(
   const query: Query = select.fill === "null" ? { ...checked, select: { ...checked.select, fill: "none" } } : checked;
   const { fields, tags } = columnsOf(query);
   if (fields.size === 0) return;
-  await checkCopy(query, context);
+  await refuseAmbiguous(query, "copy", context);
   const order = { keys: query.keys, descending: select.descending === true };
   const names = order.descending ? measurementNames(query).toReversed() : measurementNames(query);
   // If the target is also a source, it is read before the others write to it.

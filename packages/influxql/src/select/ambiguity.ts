@@ -9,7 +9,7 @@ import { type PartitionedBatch, valuesOfSet } from "@ringtide/query";
 import { LEVEL_TAG } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
 import type { Expression, Name } from "../ast.ts";
-import type { Context, Measurement, StatementContext } from "../context.ts";
+import type { Context, Measurement } from "../context.ts";
 import { unknownDefault } from "../names/databases.ts";
 import { operandsOf } from "./calls.ts";
 import { chainOf } from "./condition.ts";
@@ -41,25 +41,11 @@ interface Counted {
   readonly fields: readonly string[];
 }
 
-/** Throws if the answer would be wrong. Where each site has its own series, it only warns that one is missing. */
-export async function checkAnswer(query: Query, context: StatementContext): Promise<void> {
-  const missing = new Set<string>();
-  for (const read of readsOf(query, true)) {
+/** Throws if the result would be wrong or incomplete. In a `copy` by SELECT INTO, a selected tag keeps no points apart. */
+export async function refuseAmbiguous(query: Query, use: "answer" | "copy", context: Context): Promise<void> {
+  for (const read of readsOf(query, use === "answer")) {
     await refuseMerging(read, context);
-    for (const site of await undecidedSitesIn(read, context)) {
-      if (!query.keys.includes(siteOf(site)?.key ?? "")) throw unknownDefault(site);
-      missing.add(site);
-    }
-  }
-  for (const site of missing) context.warn(`a site is missing from the result: ${unknownDefault(site).message}`);
-}
-
-/** Throws if SELECT INTO would write wrong or incomplete results. There, a selected tag keeps no points apart. */
-export async function checkCopy(query: Query, context: Context): Promise<void> {
-  for (const read of readsOf(query, false)) {
-    await refuseMerging(read, context);
-    const [site] = await undecidedSitesIn(read, context);
-    if (site !== undefined) throw unknownDefault(site);
+    await refuseUndecided(read, context);
   }
 }
 
@@ -108,13 +94,11 @@ function allOf([first, ...others]: readonly Expression[]): Expression | undefine
   return others.reduce((left, right) => ({ kind: "binary", operator: "and", left, right, place: right.place }), first);
 }
 
-async function undecidedSitesIn({ query, name, found }: Read, context: Context): Promise<readonly string[]> {
+async function refuseUndecided({ query, name, found }: Read, context: Context): Promise<void> {
   const ofSites = found.flatMap((one) => (one.undecided === undefined ? [] : { ...one, devices: one.undecided }));
-  if (ofSites.length === 0) return [];
-  const sites = new Set<string>();
+  if (ofSites.length === 0) return;
   for await (const { path } of counted({ query: { ...query, keys: [] }, name, found: ofSites }, 1, context))
-    sites.add(siteOf(path)?.path ?? path);
-  return Array.from(sites);
+    throw unknownDefault(siteOf(path)?.path ?? path);
 }
 
 async function refuseMerging(read: Read, context: Context): Promise<void> {

@@ -2,7 +2,7 @@ import { preparedKeyOf, type SelectStatement, setPreparedKey } from "@ringtide/s
 import { type ColumnBatch, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { Expression, Select } from "../ast.ts";
 import type { Context, StatementContext, Table } from "../context.ts";
-import { checkAnswer, mayBeAmbiguous } from "./ambiguity.ts";
+import { mayBeAmbiguous, refuseAmbiguous } from "./ambiguity.ts";
 import { columnNames } from "./fields.ts";
 import { keepTranslation, preparedTranslation } from "./prepared.ts";
 import { measurementNames, type Query, queryOf } from "./query.ts";
@@ -12,7 +12,7 @@ import { translate } from "./translate.ts";
 export async function* runSelect(select: Select, context: StatementContext): AsyncGenerator<Table> {
   const prepared = preparedTranslation(select, context);
   const query = prepared?.query ?? (await queryOf(select, context));
-  if (mayBeAmbiguous(query)) await checkAnswer(query, context);
+  if (mayBeAmbiguous(query)) await refuseAmbiguous(query, "answer", context);
   const names = measurementNames(query);
   const key = names.length === 1 ? preparedKeyOf(select) : undefined;
   const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
