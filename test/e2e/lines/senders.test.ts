@@ -76,12 +76,28 @@ it("reports each line that is older than the TTL, and names precision for Januar
   expect(old).not.toContain("1970");
   expect(await client.rows("SELECT v FROM day..m")).toEqual([[SECONDS * 1000, 2]]);
   for (const zeros of ["", "000", "000000"])
-    expect(await write([`m v=1 ${SECONDS}${zeros}`], "/write?db=day")).toMatch(/^400 .*January 1970.*precision/);
+    expect(await write([`m v=1 ${SECONDS}${zeros}`], "/write?db=day&precision=n")).toMatch(
+      /^400 .*January 1970.*precision/,
+    );
 });
+
+it.each(["/write?db=units", "/api/v2/write?bucket=units"])(
+  "%s refuses a recent time in another unit than nanoseconds, and writes the other lines",
+  async (path) => {
+    for (const [zeros, unit] of Object.entries({ "": "s", "000": "ms", "000000": "us" }))
+      expect(await write([`m v=1 ${SECONDS}${zeros}`, `m v=2 ${at(0)}`, "m v=3 5000000"], path)).toMatch(
+        new RegExp(`^400 .*2 points were written.*add precision=${unit} to the URL`),
+      );
+    expect(await client.rows("SELECT v FROM units..m")).toEqual([
+      [5, 3],
+      [SECONDS * 1000, 2],
+    ]);
+  },
+);
 
 it("doctor reports collisions between requests, and times in 1970 without a TTL", async () => {
   for (const line of [`single v=1 ${at(1)}`, `single v=2 ${at(2)}`, `early v=1 ${SECONDS}000`])
-    expect(await write([line])).toBe("204");
+    expect(await write([line], "/write?db=db&precision=n")).toBe("204");
   const { code, out } = await runScript("nodetool.sh", [
     "-p",
     `${addressOf(state.nodes[0]?.rpc ?? "").port}`,

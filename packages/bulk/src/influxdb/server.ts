@@ -128,7 +128,7 @@ export class Server {
   }
 
   async write(database: string, policy: string, lines: string): Promise<void> {
-    const path = `/write?${new URLSearchParams({ db: database, rp: policy })}`;
+    const path = `/write?${new URLSearchParams({ db: database, rp: policy, precision: "ns" })}`;
     await this.withRetries(() => Array.fromAsync(this.#post(path, lines)));
   }
 

@@ -73,7 +73,8 @@ export class BodyWrite {
     parts: LineParts,
     caller: Caller,
     file: ExportFile,
-    unit: TimeUnit,
+    /** Undefined if the request names none, and the default is nanoseconds. */
+    unit: TimeUnit | undefined,
     sender: WriteSender = { user: caller.principal.name, protocol: "line" },
   ) {
     this.#parts = parts;
@@ -82,7 +83,13 @@ export class BodyWrite {
     this.#waitedMs = caller.logInMs ?? 0;
     const { metaState, time } = caller.node.cluster;
     const { salt } = metaState.formation.slotStrategy;
-    this.#settings = { unit, precision: parts.host.config.timestampPrecision, salt, now: time.nowTicks() };
+    this.#settings = {
+      unit: unit ?? "ns",
+      isUnitAssumed: unit === undefined,
+      precision: parts.host.config.timestampPrecision,
+      salt,
+      now: time.nowTicks(),
+    };
     this.#progress = { line: 1, file };
   }
 

@@ -40,6 +40,8 @@ export interface ParserOptions {
   /** The salt of the cluster's slot strategy. All parsers of one cache must have the same. */
   readonly salt: number;
   readonly unit: TimeUnit;
+  /** True if the sender has named no unit. A timestamp that is recent in another unit is then refused. */
+  readonly isUnitAssumed?: boolean | undefined;
   readonly precision: Precision;
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
   readonly now: bigint | ((device: string) => bigint | undefined);
@@ -169,7 +171,10 @@ export class LineParser {
     const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
     if (time === undefined && hasTime)
       return this.#fail({ ...timeOutOfRange(this.#options.unit), points: this.#fieldCount });
-    const { replaceTime } = this.#options;
+    const { replaceTime, isUnitAssumed } = this.#options;
+    const likely = hasTime ? this.#likelyUnit() : undefined;
+    if (likely !== undefined && isUnitAssumed === true)
+      return this.#fail({ ...unitMissing(likely), points: this.#fieldCount });
     const stored =
       hasTime && time !== undefined && replaceTime !== undefined
         ? replaceTime(key.text, time, this.#times.wasSeconds)
@@ -179,18 +184,22 @@ export class LineParser {
       const isKept = this.#endRow(batch, key, stored);
       if (hasTime && isKept)
         this.#options.timed?.push(batch.rows - 1, key.slotHash, key.checkHash, Number(stored), this.#times.restNanos);
-      if (hasTime) this.#checkTime(key, stored, timeStart, timeEnd);
+      if (hasTime) this.#checkTime(key, stored, likely, timeStart, timeEnd);
     }
     return lineEnd + 1;
   }
 
+  #likelyUnit(): TimeUnit | undefined {
+    const { now } = this.#options;
+    return typeof now === "bigint" ? this.#times.likelyUnit(now) : undefined;
+  }
+
   /** Counts a timestamp that was truncated, or that probably has another unit than the request says. */
-  #checkTime(key: Name, time: number | bigint, from: number, to: number): void {
-    const { now, unit, precision } = this.#options;
+  #checkTime(key: Name, time: number | bigint, likely: TimeUnit | undefined, from: number, to: number): void {
+    const { unit, precision } = this.#options;
     const { restNanos } = this.#times;
     if (restNanos !== 0 && this.#truncated.count++ === 0)
       this.#truncated.example = `${key.text}: time ${textOf(this.#bytes, from, to)} is stored as ${time} ${precision}`;
-    const likely = typeof now === "bigint" ? this.#times.likelyUnit(now) : undefined;
     if (likely !== undefined && this.#in1970.count++ === 0)
       this.#in1970.example = `time ${textOf(this.#bytes, from, to)} was read as ${unit}, but probably needs precision=${likely}: ${key.text}`;
   }
@@ -403,6 +412,11 @@ function hasCurrentTypes({ types: own }: Shape): boolean {
 
 function timeOutOfRange(unit: TimeUnit): Reason {
   const message = `time outside range: with precision ${unit}, it is not within the years 1677 to 2262`;
+  return { code: "TIME_OUT_OF_RANGE", message };
+}
+
+function unitMissing(likely: TimeUnit): Reason {
+  const message = `as nanoseconds, the time is in January 1970: add precision=${likely} to the URL, or precision=ns if that is right`;
   return { code: "TIME_OUT_OF_RANGE", message };
 }
 

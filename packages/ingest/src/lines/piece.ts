@@ -14,7 +14,9 @@ export const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES + 256 * 1024;
 export const REFUSAL_BYTES = 256;
 
 /** What all pieces of a body have in common. */
-export type BodySettings = Pick<ParserOptions, "unit" | "precision" | "salt"> & { readonly now: bigint };
+export type BodySettings = Pick<ParserOptions, "unit" | "isUnitAssumed" | "precision" | "salt"> & {
+  readonly now: bigint;
+};
 
 /** A part of a body. It begins with a line, and may end anywhere, also at a line break within a string. */
 export interface Piece {
@@ -51,6 +53,7 @@ export function parsePiece(cache: NameCache, batch: ParsedRows, piece: Piece): P
     maxBatchBytes === undefined ? undefined : () => batch.sizeBytes + REFUSAL_BYTES * refusals.length >= maxBatchBytes;
   const parser = new LineParser(cache, {
     unit: settings.unit,
+    isUnitAssumed: settings.isUnitAssumed,
     precision: settings.precision,
     salt: settings.salt,
     now: settings.now,

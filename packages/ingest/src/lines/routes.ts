@@ -100,7 +100,8 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
     );
   const policy = query.get("rp") ?? "";
   const file = new ExportFile(database, policy, caller.node.cluster.metaState.policies.pathOf(database, policy));
-  const body = new BodyWrite(parts, caller, file, unit, {
+  const isAssumed = unit === "ns" && !query.get("precision");
+  const body = new BodyWrite(parts, caller, file, isAssumed ? undefined : unit, {
     user: caller.principal.name,
     protocol: "line",
     abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
