@@ -147,7 +147,7 @@ export class History {
   /** Hides the oldest rows. Another row expires every minute. */
   async setTtl(session: Session): Promise<void> {
     this.#ttlMs = Date.now() - this.#timeOf(Math.round(this.#rows * EXPIRED_SHARE) + 0.5);
-    await session.execute(`SET TTL TO ${GROUP} ${this.#ttlMs}`);
+    await session.execute(`SET TTL TO ${GROUP} ${this.#ttlMs}ms`);
   }
 
   #expiredAt(nowMs: number): number {
@@ -158,7 +158,7 @@ export class History {
   async expire(session: Session, share: number, devices: number): Promise<void> {
     const ttlMs = Date.now() - this.#timeOf(Math.round(this.#rows * share) + 0.5);
     const paths = devices === DEVICES.length ? [GROUP] : DEVICES.slice(0, devices).map((d) => `${GROUP}.d${d}`);
-    for (const path of paths) await session.execute(`SET TTL TO ${path} ${ttlMs}`);
+    for (const path of paths) await session.execute(`SET TTL TO ${path} ${ttlMs}ms`);
   }
 
   lastHour(): Query {

@@ -191,7 +191,7 @@ export function ownSystem(cluster: WatchedCluster, http: HttpClient, fleet: Flee
     write: (insert) => http.call("POST", "/write?db=bench", fleet.linesOf(insert)),
     untilInFiles: () => cluster.untilInFiles(),
     untilReadable: () => Promise.resolve(),
-    expireBefore: (timeMs) => cluster.session.execute(`SET TTL TO root.bench ${Date.now() - timeMs}`),
+    expireBefore: (timeMs) => cluster.session.execute(`SET TTL TO root.bench ${Date.now() - timeMs}ms`),
     ...dialects.influxql,
     ask: (question) => dialects[question.language].ask(question),
   };

@@ -133,6 +133,16 @@ export function mistakeInSpan(ticks: number, precision: Precision): string | und
   return `${ticks} counts ${unitOf(precision).name}: add a unit, as in 30d, 30s or 30${precision}`;
 }
 
+/** A TTL without a unit counts milliseconds. Returns why it is refused if it looks like days, hours or seconds. */
+export function mistakeInTtl(text: string): string | undefined {
+  if (!/^\d+$/.test(text)) return undefined;
+  const number = Number(text);
+  const isShort = number < 100_000 && number % 1000 !== 0;
+  const isDaysInSeconds = number % 86_400 === 0 && number % 3_600_000 !== 0;
+  if (!isShort && !isDaysInSeconds) return undefined;
+  return `a TTL without a unit counts milliseconds, so the points would expire too soon: write ${text}d, ${text}s or ${text}ms`;
+}
+
 /** Writes any timestamp for a statement. A plus sign says that a number is meant as ticks, whatever it looks like. */
 export function ticksLiteral(ticks: bigint | number, precision: Precision): string {
   const text = String(ticks);
@@ -159,7 +169,12 @@ export interface DoubtfulBound {
  * ordinary times, for signed numbers, and for the usual ways to write "no limit", such as 0, 2^63 - 1 and 9999-12-31.
  * `exact` is a spelling of the same time that is not doubted.
  */
-export function doubtOnBound(text: string, ticks: bigint, precision: Precision, exact: string): DoubtfulBound | undefined {
+export function doubtOnBound(
+  text: string,
+  ticks: bigint,
+  precision: Precision,
+  exact: string,
+): DoubtfulBound | undefined {
   const doubt = (side: DoubtfulBound["side"], reason: string, ordinaryFrom = endOf1970(precision)): DoubtfulBound => ({
     side,
     ticks,

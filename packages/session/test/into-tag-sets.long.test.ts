@@ -168,7 +168,7 @@ describe("a continuous query with ALIGN BY TAGS", () => {
   it("keeps its results when their source rows expire", async () => {
     const at = await running();
     const rows = Array.from({ length: 120 }, (_, i) => `(${EPOCH_MS + 250 * i}, 1)`);
-    await at.sql(`INSERT INTO root.raw.m.host:a(time, v) VALUES ${rows.join()}`, "SET TTL TO root.raw 5300");
+    await at.sql(`INSERT INTO root.raw.m.host:a(time, v) VALUES ${rows.join()}`, "SET TTL TO root.raw 5300ms");
     await at.sql(`CREATE CQ n RESAMPLE FOR 10s BEGIN ${select("count(v)", "n", "raw", "GROUP BY time(1s)")} END`);
     await at.cluster.run(15_000);
     const counts = (await at.points("root.n.m")).map((point) => point.split(" ")[2]);

@@ -116,7 +116,7 @@ describe("held values in continuous queries", () => {
     const rows = Array.from({ length: 60 }, (_, i) => `(${EPOCH_MS + i * 1000}, ${i})`);
     await at.sql(
       `INSERT INTO root.hall.m(time, kwh) VALUES ${rows.join()}`,
-      "SET TTL TO root.hall 8500",
+      "SET TTL TO root.hall 8500ms",
       "CREATE CQ q RESAMPLE FOR 12s BEGIN SELECT increase(kwh) INTO root.q.m(v) FROM root.hall.m GROUP BY time(2s) END",
     );
     await at.runUntil(EPOCH_MS + 31_000);

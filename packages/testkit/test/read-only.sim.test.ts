@@ -24,7 +24,7 @@ it("every node refuses writes as soon as the cluster is read-only, and everythin
       "DELETE TIMESERIES root.a.d0.s",
       "CREATE DATABASE root.other",
       "DELETE DATABASE root.a",
-      "SET TTL TO root.a 1",
+      "SET TTL TO root.a 1ms",
     ])
       expect(await refusal(node.sql(sql)), sql).toMatch(/^READ_ONLY: /);
   await at.sql("FLUSH", "FULL MERGE", "CREATE USER ada 'secret'");

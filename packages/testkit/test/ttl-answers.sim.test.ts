@@ -36,7 +36,10 @@ describe("the answer to a change of a TTL", () => {
       expect(await notes(`${start}${7 * DAY_MS}`)).toMatch(week);
     const { session: inTokyo } = await during(cluster.connect({ zone: "Asia/Tokyo" }));
     expect(await notes("SET TTL TO root.a.d1 1h", inTokyo)).toMatch(/before 2026-01-01T08:00:\S+\+09:00/);
-    expect(await notes("SET TTL TO root.b 7")).toMatch(/expire after 7ms: .*\na TTL without a unit is in milliseconds/);
+    for (const start of ["SET TTL TO root.a ", "ALTER DATABASE root.a WITH TTL=", "CREATE DATABASE root.x WITH TTL="])
+      for (const number of [1, 30, 365, 3600, 86_400, 604_800, 2_592_000, 31_536_000])
+        await expect(notes(`${start}${number}`)).rejects.toThrow(`write ${number}d, ${number}s or ${number}ms`);
+    expect(await notes("SET TTL TO root.b 7ms")).toMatch(/expire after 7ms: /);
     expect(await notes(`SET TTL TO root.b ${EPOCH_MS + DAY_MS}`)).toContain("reaches back before 1970");
     expect(await notes("SET TTL TO root.b INF")).toBe("rows of root.b do not expire");
     expect(await notes("CREATE DATABASE root.c")).toBe("");
@@ -91,12 +94,12 @@ it("UNSET TTL brings back flushed rows for expiry_interval_ms after a TTL was se
   await sql("FLUSH");
   // However the expiry rounds are timed, one of these periods contains one.
   for (let period = 0; period < 2; period++) {
-    await sql("SET TTL TO root.a 7");
+    await sql("SET TTL TO root.a 7ms");
     await cluster.run(9000);
     await sql("UNSET TTL TO root.a");
     expect(await rows()).toHaveLength(12);
   }
-  await sql("SET TTL TO root.a.d0 INF", "SET TTL TO root.a 7");
+  await sql("SET TTL TO root.a.d0 INF", "SET TTL TO root.a 7ms");
   await cluster.run(25_000);
   await sql("UNSET TTL TO root.a.d0");
   await cluster.run(9000);
@@ -155,7 +158,7 @@ describe("rows that are already expired when they are written", () => {
       [expect.stringMatching(/^1 row was already expired.*root.t.d has a TTL of 1h/)],
     ]);
     await sql(
-      "SET TTL TO root.t 1",
+      "SET TTL TO root.t 1ms",
       "CREATE CQ c BEGIN SELECT count(s) INTO root.t.c(n) FROM root.a.d0 GROUP BY (1s) END",
     );
     await cluster.run(4000);

@@ -34,7 +34,7 @@ it("the nearest time to live above a device counts", async () => {
   expect(await at.rows("SHOW ALL TTL")).toEqual([`root.** ${2 * DAY_MS}`]);
   await at.sql("UNSET TTL TO root");
   expect(await at.rows("SHOW ALL TTL")).toEqual([]);
-  expect(await refusal(at.sql("SET TTL TO root.a.hall 1"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
+  expect(await refusal(at.sql("SET TTL TO root.a.hall 1ms"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
   expect(await refusal(at.sql("SET TTL TO root.a 7d"))).toMatch(
     /^STORAGE_GROUP_NOT_FOUND.*SET TTL TO root\.a\.\*\*, which/,
   );
@@ -72,5 +72,5 @@ it("a new database takes its time to live in place of the default", async () => 
   await at.sql("SET TTL TO root.f.** 1000", "CREATE DATABASE root.f WITH TTL=7000");
   expect(await at.rows("SHOW TTL ON root.f")).toEqual(["root.f 7000"]);
   expect(await at.rows("SHOW DATABASES DETAILS root.c")).toEqual([expect.stringMatching(/^root.c 1 1 0 9 /)]);
-  expect(await refusal(at.sql("ALTER DATABASE root.e WITH TTL=1"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
+  expect(await refusal(at.sql("ALTER DATABASE root.e WITH TTL=1ms"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
 });

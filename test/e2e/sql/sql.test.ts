@@ -136,7 +136,7 @@ describe("every statement, at every node", () => {
     // By now, node 2 knows of the change.
     expect((await ask(two, "SHOW ALL TTL")).rows.find(([name]) => name === "root.short")).toEqual(["root.short", null]);
     expect(await values("SELECT s FROM root.short.d")).toEqual([1, 2, 3]);
-    await expect(one.execute("SET TTL TO root.none 1")).rejects.toMatchObject({ code: "STORAGE_GROUP_NOT_FOUND" });
+    await expect(one.execute("SET TTL TO root.none 1ms")).rejects.toMatchObject({ code: "STORAGE_GROUP_NOT_FOUND" });
     await one.execute("DELETE STORAGE GROUP root.short");
   });
 

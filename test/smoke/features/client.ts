@@ -101,7 +101,7 @@ export function clientScenarios(cluster: LocalCluster): void {
       ["SELECT missing FROM root.refusals.d", "PATH_NOT_FOUND"],
       ["CREATE TIMESERIES root.refusals.d.n DOUBLE", "SERIES_EXISTS"],
       ["INSERT INTO root.refusals.d(time, n) VALUES (1, 1), (2, 'two')", "TYPE_MISMATCH"],
-      ["SET TTL TO root.refusals_missing 1", "STORAGE_GROUP_NOT_FOUND"],
+      ["SET TTL TO root.refusals_missing 1ms", "STORAGE_GROUP_NOT_FOUND"],
     ] as const)
       await expect(db.rows(statement), statement).rejects.toMatchObject({ code });
     expect(await db.rows("SELECT n FROM root.refusals.d")).toEqual([]);

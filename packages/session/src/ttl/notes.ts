@@ -17,15 +17,7 @@ import { MAX_LISTED, type TtlChange, type TtlScope } from "./scope.ts";
 export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, options: SearchOptions): string[] {
   const rows = `rows of ${listed(scope.paths.map(shown), MAX_LISTED)}`;
   const effect = ttlMs === FOREVER_MS ? "do not expire" : expiry(ttlMs, change.zone, options);
-  return [
-    `${rows} ${effect}`,
-    // Users who mean seconds or days write numbers such as 7, 3600 or 86400.
-    ...(ttlMs !== FOREVER_MS && ttlMs % 1000 !== 0
-      ? ["a TTL without a unit is in milliseconds; for other units write 7d, 12h or 3600s. UNSET TTL undoes it"]
-      : []),
-    ...notesOnNearer(scope),
-    ...notesOnLaterGroups(change, scope, options),
-  ];
+  return [`${rows} ${effect}`, ...notesOnNearer(scope), ...notesOnLaterGroups(change, scope, options)];
 }
 
 /** `earlier` holds the TTLs near the path from before the statement. */

@@ -1,6 +1,7 @@
-import { parseTtl, TTL_FORMS } from "@ringtide/common";
+import { mistakeInTtl, parseTtl, TTL_FORMS } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
-import type { Place, Statement } from "../ast/ast.ts";
+import type { ParseOptions, Place, Statement } from "../ast/ast.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 import { exactPathOf, placeOf } from "./operand.ts";
 import { SubscriptionRules } from "./subscription-rules.ts";
 import { Comma, DurationText, Equal, Fault, K, Minus, quote, RootPath, Word } from "./tokens.ts";
@@ -78,7 +79,7 @@ export class StorageGroupRules extends SubscriptionRules {
         { ALT: () => amountOf(this.CONSUME(K.TRUE)) },
         { ALT: () => amountOf(this.CONSUME(K.FALSE)) },
       ]);
-      this.ACTION(() => values.set(key.image.toUpperCase(), settingOf(key, value)));
+      this.ACTION(() => values.set(key.image.toUpperCase(), settingOf(key, value, this.options)));
     },
   );
 
@@ -88,7 +89,7 @@ export class StorageGroupRules extends SubscriptionRules {
     this.CONSUME(K.TO);
     const target = this.SUBRULE(this.ttlPath);
     const amount = this.SUBRULE(this.amount);
-    return this.ACTION((): Statement => ({ kind: "setTtl", ...target, ttlMs: ttlMsOf(amount) }));
+    return this.ACTION((): Statement => ({ kind: "setTtl", ...target, ttlMs: ttlMsOf(amount, this.options) }));
   });
 
   private readonly amount: ParserMethod<[], Amount> = this.RULE("amount", () => {
@@ -138,15 +139,17 @@ function refuseSeparateUnit(next: IToken): void {
   throw new Fault("SQL_SYNTAX", placeOf(next), message);
 }
 
-function ttlMsOf({ text, place }: Amount): number {
+function ttlMsOf({ text, place }: Amount, { checksTimes, syntax = OWN_SYNTAX }: ParseOptions): number {
   const ttlMs = parseTtl(text);
   if (ttlMs === undefined) throw new Fault("SQL_SEMANTIC", place, `a TTL is ${TTL_FORMS}`);
+  const mistake = checksTimes === true && syntax.checksNumericTimes ? mistakeInTtl(text) : undefined;
+  if (mistake !== undefined) throw new Fault("SQL_SEMANTIC", place, mistake);
   return ttlMs;
 }
 
-function settingOf(key: IToken, value: Amount): number {
+function settingOf(key: IToken, value: Amount, options: ParseOptions): number {
   const name = key.image.toUpperCase();
-  if (name === "TTL") return ttlMsOf(value);
+  if (name === "TTL") return ttlMsOf(value, options);
   if (!SETTINGS.includes(name)) {
     const message = `a database has no setting ${quote(key.image)}: use one of ${SETTINGS.join(", ")}`;
     throw new Fault("SQL_SEMANTIC", placeOf(key), message, SETTINGS);

@@ -128,7 +128,7 @@ export class AgingClient {
   async #setTtl(ttl: TtlHistory, ttlMs: number): Promise<void> {
     const { session, clock, coverage } = this.#options;
     if (ttlMs === NEVER && ttl.shortestMs === NEVER) return;
-    const sql = ttlMs === NEVER ? `UNSET TTL TO ${ttl.path}` : `SET TTL TO ${ttl.path} ${ttlMs}`;
+    const sql = ttlMs === NEVER ? `UNSET TTL TO ${ttl.path}` : `SET TTL TO ${ttl.path} ${ttlMs}ms`;
     ttl.set(ttlMs, await isAnswered(() => session.execute(sql)), clock.wallMs());
     coverage.add("TTL changed");
   }
