@@ -69,3 +69,27 @@ it("PURGE DELETIONS names the copies that it does not erase", async () => {
   await sql("CREATE CONTINUOUS QUERY q BEGIN SELECT sum(s) INTO root.b.d(s) FROM root.a.d GROUP BY time(1h) END");
   expect(await purge()).toEqual([expect.stringMatching(/copies.*: exported tables.* results of continuous queries$/)]);
 });
+
+it("refuses a deletion that is too large to reach the table, and takes its parts", async () => {
+  const { sql, create, follows, table } = await exporting({ flags: { raft_log_buffer_size: "65536" } });
+  // Each of the 2,400 series has its own time span, which takes 32 bytes of the deletion's log entry.
+  const names = Array.from({ length: 40 }, (_, at) => `s${at}`);
+  for (const [part, half] of ["a.x", "a.y", "b.x", "b.y"].entries())
+    for (let device = 0; device < 30; device++) {
+      const rows = names.map(
+        (_, row) => `(${part * 10_000 + device * 100 + row}, ${names.map((_, at) => (at === row ? 1 : "NULL"))})`,
+      );
+      await sql(`INSERT INTO root.${half}.d${device}(time, ${names}) VALUES ${rows}`);
+    }
+  await create();
+  await follows();
+  await expect(sql("DELETE FROM root.a")).rejects.toMatchObject({
+    code: "QUERY_TOO_LARGE",
+    message: expect.stringContaining("exported tables would keep"),
+  });
+  await follows();
+  expect(await table("root.a")).toHaveLength(2400);
+  await sql("DELETE FROM root.b", "DELETE FROM root.a.x", "DELETE FROM root.a.y");
+  await follows();
+  expect(await table("root.a")).toEqual([]);
+});

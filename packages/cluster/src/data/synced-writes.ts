@@ -9,6 +9,7 @@ import {
   nearestTtlPath,
   Pacer,
   type Precision,
+  RingtideError,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
@@ -82,7 +83,10 @@ export class SyncedWrites {
   }
 
   #needsSpans(command: Command): boolean {
-    if (this.#hasTarget) return true;
+    return this.#hasTarget || this.#reachesExport(command);
+  }
+
+  #reachesExport(command: Command): boolean {
     // Dropping series removes nothing from an export.
     if (command.kind !== "deleteData" && command.kind !== "import") return false;
     const { tasks, deleted } = this.#parts.metaState.exports;
@@ -150,7 +154,10 @@ export class SyncedWrites {
     };
   }
 
-  /** A series that cannot be read in time, or does not fit in the entry, gets no spans. The target then keeps its rows. */
+  /**
+   * A series that cannot be read in time, or does not fit in the entry, gets no spans. A sync target then keeps its rows,
+   * and reports that. An export could not tell, so DELETE is refused.
+   */
   async #spansOf(command: Command, visibleFrom: (device: string) => bigint, room: Room, deadline: Deadline) {
     const { clock, logger, options } = this.#parts;
     const storage = this.#parts.storage();
@@ -176,14 +183,23 @@ export class SyncedWrites {
     };
     const deleted = await deletedBy(command, storage.schema, pacer);
     let skipped = deleted.reduce((sum, [all]) => sum + all.length, 0);
+    let damaged = 0;
     await readBeforeWrite(storage, deadline, async (signal) => {
       for (const [all, range] of deleted)
         for (const series of all) {
           if (signal.aborted) return;
-          if (await add(series, range, signal).catch(isGone)) skipped--;
+          const outcome = await add(series, range, signal).catch(outcomeOf);
+          if (outcome === true) skipped--;
+          else if (outcome === "damaged") damaged++;
           if (pacer.isDue) await pacer.pace();
         }
     });
+    // A damaged file must not block a deletion.
+    if (skipped > damaged && command.kind === "deleteData" && this.#reachesExport(command))
+      throw new RingtideError(
+        "QUERY_TOO_LARGE",
+        `${groupName(storage.group)} has deleted nothing, because exported tables would keep the rows of ${skipped - damaged} series: they were not read within half of write_operation_timeout_ms, or exceed raft_log_buffer_size. Delete fewer series or a shorter time per statement, or use a TTL`,
+      );
     if (skipped > 0)
       logger.warn(
         "deletion is too large, too slow to read, or hits a damaged file; exports and sync targets keep some rows",
@@ -206,10 +222,10 @@ function fits(room: Room, bytes: number): boolean {
   return true;
 }
 
-/** Classifies a failed read: true if its series was deleted meanwhile, false if a file is damaged. */
-function isGone(error: unknown): boolean {
+/** Classifies a failed read: true if its series was deleted meanwhile, and so needs no spans. */
+function outcomeOf(error: unknown): true | "damaged" {
   if (!hasCode(error, "PATH_NOT_FOUND", "DISK_CORRUPT")) throw error;
-  return error.code === "PATH_NOT_FOUND";
+  return error.code === "PATH_NOT_FOUND" ? true : "damaged";
 }
 
 function noteWritten(
