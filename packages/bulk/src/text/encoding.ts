@@ -6,6 +6,24 @@ import { decoderFor } from "@ringtide/common";
 const FALLBACK = "windows-1252";
 /** Control characters, and consecutive Japanese letters, whose first bytes read as the florin sign. */
 const NOT_WESTERN = /[\x80-\x9f]|ƒ.ƒ/;
+/** How common words in windows-1250 read in the fallback. Western languages do not have these sequences. */
+const CENTRAL_EUROPEAN = new RegExp(
+  [
+    // ł, ą, ż, ľ and ş within a word, but not the signs of m³h or nºserie.
+    /[a-z](?<![mn]|ft)[³¹¿¾º][a-z]/,
+    // ś after a vowel, and č before one.
+    /[aeioy]œ|[èÈ][aeiouyáéí]/,
+    // ě and ů within a word. Italian and French have ì and ù only at its end.
+    /[ìù][a-zøíé]/,
+    // ř.
+    /ø[áéíì]|[áéíì]ø|[pP]ø[ei]|tøe[bd]/,
+    // ő and ă.
+    /õ(?!\p{L})|õ[a-df-z]\p{L}{0,20}[áéí]|[aeiou][rt]ã(?!\p{L})/u,
+  ]
+    .map(({ source }) => source)
+    .join("|"),
+  "u",
+);
 const NON_ASCII = /[^\0-\x7f]+/g;
 const WORD_WITH_NON_ASCII = /\w{0,20}[^\0-\x7f][^\s,;|"]{0,20}/;
 
@@ -60,7 +78,7 @@ async function asWestern(texts: AsyncIterable<string>): Promise<FileEncoding | u
   let alone = 0;
   let inRuns = 0;
   for await (const text of texts) {
-    if (NOT_WESTERN.test(text)) return undefined;
+    if (NOT_WESTERN.test(text) || CENTRAL_EUROPEAN.test(text)) return undefined;
     for (const [run] of text.matchAll(NON_ASCII)) {
       example ??= WORD_WITH_NON_ASCII.exec(text)?.[0];
       if (run.length === 1) alone++;
