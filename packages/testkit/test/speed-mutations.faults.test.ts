@@ -18,7 +18,7 @@ it.each([
   ["part-loses-its-deletions", HISTORY, "keep its version and its deletions"],
   ["overwritten-row-counts-twice", SOURCES, "counts once"],
   ["late-row-is-not-probed", SOURCES, "counts once"],
-  ["row-before-the-end-of-a-file-is-not-probed", SOURCES, "has no later row"],
+  ["row-at-the-end-of-a-file-is-not-probed", SOURCES, "has no later row"],
   ["buffer-repeats-a-time-unnoticed", SOURCES, "behind other late rows"],
   ["late-rows-keep-their-place", SOURCES, "unless the scan has an order"],
   ["null-hides-an-older-value", SOURCES, "a newer version lacks"],

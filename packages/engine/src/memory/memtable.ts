@@ -129,7 +129,10 @@ export class Memtable {
   }
 
   /** For scans of the rows of all devices. */
-  get buffers(): Pick<RowBuffers, "count" | "rowsPerBuffer" | "describe" | "logged"> {
+  get buffers(): Pick<
+    RowBuffers,
+    "count" | "rowsPerBuffer" | "irregularDevices" | "find" | "indexOf" | "describe" | "logged"
+  > {
     return this.#buffers;
   }
 

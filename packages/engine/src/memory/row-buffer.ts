@@ -38,19 +38,13 @@ interface PlacedBuffer {
   readonly rows: BufferedRows | undefined;
 }
 
-/** What a scan needs to know of a buffer to read its rows from the log. */
+/** What a search for the latest rows needs to know of a buffer. */
 export class BufferFacts {
   deviceId = 0;
-  rows = 0;
-  /** The number of rows that were not later than all before them. */
-  lateRows = 0;
   hasBlocks = false;
   /** False only if no two of its rows have the same time. */
   mayRepeatTime = false;
-  /** Log position of the newest row. */
-  index = 0;
   era = 0;
-  first = 0;
   last = 0;
   /** The address of the newest row whose time is `last`. */
   latest = 0;
@@ -107,13 +101,12 @@ const RUN = 10;
 /** The number of series in that run, and the id of the first one if they are consecutive, or else 0. */
 const RUN_WIDTH = 11;
 const RUN_ID = 12;
-/** The number of late rows, times LATE_ROW, plus flags. Neither is reset when the buffer is cleared. */
+/** Flags, which are not reset when the buffer is cleared. */
 const HISTORY = 13;
 const FIELDS = 14;
 
 const HAS_BLOCKS = 1;
 const MAY_REPEAT_TIME = 2;
-const LATE_ROW = 4;
 /** A late row is compared with at most this many earlier ones. If that is not enough, it may repeat a time. */
 const MAX_COMPARED_ROWS = 64;
 
@@ -142,6 +135,8 @@ export class RowBuffers {
   /** For buffers with several runs: the types of all series by id, in order of first use. */
   readonly #mixed = new Map<number, Map<number, DataType>>();
   #mixedSeries = 0;
+  /** The devices whose rows cannot be read from the log: they have blocks, or may repeat a time. */
+  readonly irregularDevices: number[] = [];
   /** The buffer that `open` returned last. */
   #opened = 0;
   #era = 0;
@@ -268,9 +263,10 @@ export class RowBuffers {
     const isMixing = isRunStart && rows > 0;
     if (isMixing) this.#addSeries(buffer, row);
     const isLateRow = rows > 0 && row.offset <= this.#get(buffer, LAST);
-    if (isLateRow) this.#noteLateRow(buffer, row.offset);
+    if (isLateRow && this.#get(buffer, HISTORY) === 0 && this.#mayHaveTime(buffer, row.offset))
+      this.#addFlag(buffer, MAY_REPEAT_TIME);
     const address = this.#pages.append(this.#get(buffer, NEWEST), row, isRunStart, isLateRow);
-    this.#log.add(buffer / FIELDS, this.#pages.list, address, row);
+    this.#log.add(this.#get(buffer, KEY) >>> 0, this.#pages.list, address, row);
     if (rows === 0 || row.offset < this.#get(buffer, FIRST)) table[buffer + FIRST] = row.offset;
     if (rows === 0 || row.offset >= this.#get(buffer, LAST)) {
       table[buffer + LAST] = row.offset;
@@ -289,10 +285,10 @@ export class RowBuffers {
     this.countPoints(buffer, row.format.types.length);
   }
 
-  #noteLateRow(buffer: number, offset: number): void {
-    const history = this.#get(buffer, HISTORY) + LATE_ROW;
-    const isKnown = (history & (HAS_BLOCKS | MAY_REPEAT_TIME)) !== 0;
-    this.#table[buffer + HISTORY] = isKnown || !this.#mayHaveTime(buffer, offset) ? history : history + MAY_REPEAT_TIME;
+  #addFlag(buffer: number, flag: number): void {
+    const flags = this.#get(buffer, HISTORY);
+    if (flags === 0) this.irregularDevices.push(this.#get(buffer, KEY) >>> 0);
+    this.#table[buffer + HISTORY] = flags | flag;
   }
 
   /** Walks back to a row that was the latest when it arrived, and is earlier than this time. So are all before it. */
@@ -314,11 +310,10 @@ export class RowBuffers {
 
   /** Call it when the device gets a block. */
   noteBlock(buffer: number): void {
-    const history = this.#get(buffer, HISTORY);
-    if ((history & HAS_BLOCKS) === 0) this.#table[buffer + HISTORY] = history + HAS_BLOCKS;
+    this.#addFlag(buffer, HAS_BLOCKS);
   }
 
-  /** The number of buffers. The log and `describe` count them from 0. */
+  /** The number of buffers. `describe` counts them from 0. */
   get count(): number {
     return this.#numbers.size;
   }
@@ -331,13 +326,9 @@ export class RowBuffers {
     const buffer = FIELDS * nth;
     const history = this.#get(buffer, HISTORY);
     facts.deviceId = this.#get(buffer, KEY) >>> 0;
-    facts.rows = this.#get(buffer, ROWS);
-    facts.lateRows = history >>> 2;
     facts.hasBlocks = (history & HAS_BLOCKS) !== 0;
     facts.mayRepeatTime = (history & MAY_REPEAT_TIME) !== 0;
-    facts.index = this.#get(buffer, INDEX);
     facts.era = this.#get(buffer, ERA);
-    facts.first = this.#get(buffer, FIRST);
     facts.last = this.#get(buffer, LAST);
     facts.latest = this.#get(buffer, LATEST);
   }

@@ -54,15 +54,17 @@ export function takeListed(list: RowList, rows: Uint32Array, allocate: typeof al
 interface Group {
   readonly format: RowFormat;
   readonly start: number;
-  lastStretch: number;
 }
+
+/** For each group, the column in which it has a series. */
+type GroupColumns = readonly (ColumnFormat | undefined)[];
 
 /** A guess of the group that a format has, by the low bits of its number. All readers share it. */
 const RECENT_GROUPS = new Int32Array(1024);
 
 /**
  * Divides a list into *stretches*: consecutive rows with one page, one format, and the series in the same columns. Rows
- * that leave out values change their format each time, so it reads all stretches of a format together.
+ * that leave out values change their format each time, so it looks up a column once for each group of stretches.
  */
 export class ListReader {
   readonly #list: RowList;
@@ -71,9 +73,9 @@ export class ListReader {
   readonly #groups: Group[] = [];
   /** The first row of each stretch, and then the number of rows. */
   readonly #bounds: number[] = [0];
-  /** For each stretch: its page, and the previous one of its group, or -1. */
+  /** For each stretch: its page, and the number of its group. */
   readonly #pages: DataView[] = [];
-  readonly #previous: number[] = [];
+  readonly #groupNumbers: number[] = [];
 
   constructor(list: RowList, allocate: typeof allocateValues) {
     this.#list = list;
@@ -96,116 +98,135 @@ export class ListReader {
       if (place < 0 || place >= PAGE_BYTES || formatNumberOf(page, place | 0) !== formatNumber) break;
       places[row] = place;
     }
-    const group = this.#groupOf(formatNumber, start);
-    group.lastStretch = this.#previous.push(group.lastStretch) - 1;
+    this.#groupNumbers.push(this.#groupOf(formatNumber, start));
     this.#pages.push(page);
     this.#bounds.push(row);
     return row;
   }
 
-  #groupOf(formatNumber: number, start: number): Group {
+  #groupOf(formatNumber: number, start: number): number {
     const format = this.#list.formats[formatNumber] as RowFormat;
     const slot = formatNumber & (RECENT_GROUPS.length - 1);
     const recent = this.#groups[RECENT_GROUPS[slot] as number];
-    if (recent?.format === format && recent.start === start) return recent;
-    const group = { format, start, lastStretch: -1 };
-    RECENT_GROUPS[slot] = this.#groups.push(group) - 1;
-    return group;
+    const isRecent = recent?.format === format && recent.start === start;
+    if (!isRecent) RECENT_GROUPS[slot] = this.#groups.push({ format, start }) - 1;
+    return RECENT_GROUPS[slot] as number;
   }
 
   read(series: number, type: DataType, allocate: typeof allocateValues): Column {
-    const present = this.#presenceOf(series);
+    const columns = this.#groups.map(({ format, start }) => {
+      const number = this.#list.columns[start + series] as number;
+      return number < 0 ? undefined : format.columns[number];
+    });
+    if (columns.some((column) => column !== undefined && column.type !== type)) return this.#readWidened(columns, type);
+    const present = columns.includes(undefined) ? this.#presenceOf(columns) : undefined;
     const out = allocate(type, this.#places.length);
-    if (hasBytes(out)) return { type: out.type, values: this.#readTexts(series), present };
-    return this.#readNumbers(series, type, out.values)
-      ? ({ type, values: out.values, present } as Column)
-      : this.#readWidened(series, type);
+    if (hasBytes(out)) return { type: out.type, values: this.#readTexts(columns), present };
+    this.#readNumbers(series, columns, out.values);
+    return { type, values: out.values, present } as Column;
   }
 
-  #presenceOf(series: number): Uint8Array | undefined {
+  #presenceOf(columns: GroupColumns): Uint8Array {
     const bounds = this.#bounds;
-    let present: Uint8Array | undefined;
-    for (const { start, lastStretch } of this.#groups) {
-      if (this.#list.columns[start + series] !== -1) continue;
-      present ??= fullPresence(this.#places.length);
-      for (let stretch = lastStretch; stretch >= 0; stretch = this.#previous[stretch] as number)
-        for (let row = bounds[stretch] as number; row < (bounds[stretch + 1] as number); row++) clearBit(present, row);
+    const groupNumbers = this.#groupNumbers;
+    const present = fullPresence(this.#places.length);
+    for (let stretch = 0; stretch < groupNumbers.length; stretch++) {
+      if (columns[groupNumbers[stretch] as number] !== undefined) continue;
+      for (let row = bounds[stretch] as number; row < (bounds[stretch + 1] as number); row++) clearBit(present, row);
     }
     return present;
   }
 
-  /** Returns false if a row has another type. */
-  #readNumbers(series: number, type: DataType, out: FixedValues): boolean {
+  /** It reads the rows in their order, which is mostly that of their memory. */
+  #readNumbers(series: number, columns: GroupColumns, out: FixedValues): void {
     const places = this.#places;
     const bounds = this.#bounds;
+    const groupNumbers = this.#groupNumbers;
     const target = new DataView(out.buffer, out.byteOffset, out.byteLength);
     const doubles = out instanceof Float64Array ? out : undefined;
     const words = out instanceof BigInt64Array ? wordsOf(out) : undefined;
     const width = out.BYTES_PER_ELEMENT;
-    for (const { format, start, lastStretch } of this.#groups) {
-      const number = this.#list.columns[start + series] as number;
-      if (number < 0) continue;
-      const column = format.columns[number] as ColumnFormat;
-      if (column.type !== type) return false;
-      const body = bodyOf(0, format);
-      const isPlain = column.isNarrow && column.textsBefore === 0;
-      const isSmall = isPlain && fitsInt32(column);
-      for (let stretch = lastStretch; stretch >= 0; stretch = this.#previous[stretch] as number) {
-        const from = bounds[stretch] as number;
-        const to = bounds[stretch + 1] as number;
-        const page = this.#pages[stretch] as DataView;
-        if (isPlain && doubles !== undefined) readDoubles(page, body, column, places, from, to, doubles);
-        else if (isSmall && words !== undefined) readIntegers(page, body, column, places, from, to, words);
-        else
-          for (let row = from; row < to; row++) {
-            const at = places[row] as number;
-            format.widen(number, type, page, at + body + textBytesBefore(page, at, column), target, row * width);
-          }
-      }
+    for (let stretch = 0; stretch < groupNumbers.length; stretch++) {
+      const column = columns[groupNumbers[stretch] as number];
+      if (column === undefined) continue;
+      const { format, start } = this.#groups[groupNumbers[stretch] as number] as Group;
+      const from = bounds[stretch] as number;
+      const to = bounds[stretch + 1] as number;
+      const page = this.#pages[stretch] as DataView;
+      if (!column.isNarrow && width === 8) copyLongs(page, format, column, places, from, to, target);
+      else if (column.isNarrow && doubles !== undefined) readDoubles(page, format, column, places, from, to, doubles);
+      else if (words !== undefined && fitsInt32(column)) readIntegers(page, format, column, places, from, to, words);
+      else
+        for (let row = from, number = this.#list.columns[start + series] as number; row < to; row++) {
+          const at = places[row] as number;
+          format.widen(
+            number,
+            column.type,
+            page,
+            bodyOf(at, format) + textBytesBefore(page, at, column),
+            target,
+            row * width,
+          );
+        }
     }
-    return true;
   }
 
   /** Calls `visit` for each row that has the series, with the position of its value. */
   #forEachValue(
-    series: number,
+    columns: GroupColumns,
     visit: (row: number, page: DataView, position: number, column: ColumnFormat) => void,
   ): void {
     const bounds = this.#bounds;
-    for (const { format, start, lastStretch } of this.#groups) {
-      const number = this.#list.columns[start + series] as number;
-      if (number < 0) continue;
-      const column = format.columns[number] as ColumnFormat;
-      for (let stretch = lastStretch; stretch >= 0; stretch = this.#previous[stretch] as number) {
-        const page = this.#pages[stretch] as DataView;
-        for (let row = bounds[stretch] as number; row < (bounds[stretch + 1] as number); row++)
-          visit(row, page, positionOf(page, this.#places[row] as number, format, column), column);
-      }
+    const groupNumbers = this.#groupNumbers;
+    for (let stretch = 0; stretch < groupNumbers.length; stretch++) {
+      const column = columns[groupNumbers[stretch] as number];
+      if (column === undefined) continue;
+      const { format } = this.#groups[groupNumbers[stretch] as number] as Group;
+      const page = this.#pages[stretch] as DataView;
+      for (let row = bounds[stretch] as number; row < (bounds[stretch + 1] as number); row++)
+        visit(row, page, positionOf(page, this.#places[row] as number, format, column), column);
     }
   }
 
-  #readTexts(series: number): TextVector {
+  #readTexts(columns: GroupColumns): TextVector {
     const rows = this.#places.length;
     const offsets = new Uint32Array(rows + 1);
-    this.#forEachValue(series, (row, page, position) => {
+    this.#forEachValue(columns, (row, page, position) => {
       offsets[row + 1] = page.getUint32(position, true);
     });
     for (let row = 0; row < rows; row++) (offsets[row + 1] as number) += offsets[row] as number;
     const bytes = new Uint8Array(offsets[rows] as number);
     const target = new DataView(bytes.buffer);
-    this.#forEachValue(series, (row, page, position) => {
+    this.#forEachValue(columns, (row, page, position) => {
       copyRange(page, position + 4, position + 4 + page.getUint32(position, true), target, offsets[row] as number);
     });
     return { offsets, bytes };
   }
 
   /** A series may have been widened while its rows are being flushed. */
-  #readWidened(series: number, type: DataType): Column {
+  #readWidened(columns: GroupColumns, type: DataType): Column {
     const values = new Array<Value | undefined>(this.#places.length).fill(undefined);
-    this.#forEachValue(series, (row, page, position, column) => {
+    this.#forEachValue(columns, (row, page, position, column) => {
       values[row] = valueAs(column.valueAt(page, position), type);
     });
     return columnFromValues(type, values);
+  }
+}
+
+/** Copying integers keeps all bits, also those of a NaN. */
+function copyLongs(
+  page: DataView,
+  format: RowFormat,
+  column: ColumnFormat,
+  places: Int32Array,
+  from: number,
+  to: number,
+  out: DataView,
+): void {
+  for (let row = from; row < to; row++) {
+    const at = positionOf(page, places[row] as number, format, column);
+    out.setInt32(8 * row, page.getInt32(at, true), true);
+    out.setInt32(8 * row + 4, page.getInt32(at + 4, true), true);
   }
 }
 
@@ -213,10 +234,9 @@ function fitsInt32({ width, base }: ColumnFormat): boolean {
   return width <= 2 && Math.abs(base) < 2 ** 30;
 }
 
-/** `body` is the distance from the start of a row to its body. */
 function readDoubles(
   page: DataView,
-  body: number,
+  format: RowFormat,
   column: ColumnFormat,
   places: Int32Array,
   from: number,
@@ -224,13 +244,13 @@ function readDoubles(
   out: Float64Array,
 ): void {
   const { scale } = column;
-  const position = body + column.position;
-  for (let row = from; row < to; row++) out[row] = column.integerAt(page, (places[row] as number) + position) / scale;
+  for (let row = from; row < to; row++)
+    out[row] = column.integerAt(page, positionOf(page, places[row] as number, format, column)) / scale;
 }
 
 function readIntegers(
   page: DataView,
-  body: number,
+  format: RowFormat,
   column: ColumnFormat,
   places: Int32Array,
   from: number,
@@ -238,9 +258,8 @@ function readIntegers(
   words: Int32Array,
 ): void {
   const { width, baseLow } = column;
-  const position = body + column.position;
   for (let row = from; row < to; row++) {
-    const at = (places[row] as number) + position;
+    const at = positionOf(page, places[row] as number, format, column);
     const value = baseLow + (width === 1 ? page.getUint8(at) : width === 2 ? page.getUint16(at, true) : 0);
     words[2 * row] = value;
     words[2 * row + 1] = value >> 31;

@@ -11,8 +11,8 @@ export interface Segment {
   first: number;
   last: number;
   rows: number;
-  /** For each row, the number of its buffer, and its position in the page. */
-  buffers: Uint32Array;
+  /** For each row, the id of its device, and its position in the page. */
+  deviceIds: Uint32Array;
   places: Uint16Array;
   /** See `boundsIn`. */
   bounds: Map<string, ColumnStatistics | undefined> | undefined;
@@ -42,21 +42,21 @@ export class RowLog {
     return ROW_BYTES * this.#rows + SEGMENT_BYTES * this.#segments.length;
   }
 
-  add(buffer: number, pages: PageList, address: number, { era, offset }: NewRow): void {
+  add(deviceId: number, pages: PageList, address: number, { era, offset }: NewRow): void {
     const page = pageOf(pages, address);
     const open = this.#open;
     const segment = open?.page === page && open.era === era ? open : this.#begin(pages, address, era);
-    if (segment.rows === segment.buffers.length) resize(segment, 4 * segment.rows);
+    if (segment.rows === segment.deviceIds.length) resize(segment, 4 * segment.rows);
     if (offset < segment.first) segment.first = offset;
     if (offset > segment.last) segment.last = offset;
-    segment.buffers[segment.rows] = buffer;
+    segment.deviceIds[segment.rows] = deviceId;
     segment.places[segment.rows++] = startOf(address);
     this.#rows++;
   }
 
   #begin(pages: PageList, address: number, era: number): Segment {
     const before = this.#open;
-    if (before !== undefined && before.rows < before.buffers.length) resize(before, before.rows);
+    if (before !== undefined && before.rows < before.deviceIds.length) resize(before, before.rows);
     this.keepPages(pages);
     const capacity = Math.max(MIN_CAPACITY, before?.rows ?? 0);
     this.#open = {
@@ -66,7 +66,7 @@ export class RowLog {
       first: Number.POSITIVE_INFINITY,
       last: Number.NEGATIVE_INFINITY,
       rows: 0,
-      buffers: new Uint32Array(capacity),
+      deviceIds: new Uint32Array(capacity),
       places: new Uint16Array(capacity),
       bounds: undefined,
     };
@@ -85,10 +85,10 @@ export class RowLog {
 }
 
 function resize(segment: Segment, capacity: number): void {
-  const buffers = new Uint32Array(capacity);
+  const deviceIds = new Uint32Array(capacity);
   const places = new Uint16Array(capacity);
-  buffers.set(segment.buffers.subarray(0, segment.rows));
+  deviceIds.set(segment.deviceIds.subarray(0, segment.rows));
   places.set(segment.places.subarray(0, segment.rows));
-  segment.buffers = buffers;
+  segment.deviceIds = deviceIds;
   segment.places = places;
 }

@@ -3,7 +3,7 @@
  * merged are copied and sorted, and only those with much data are read one at a time.
  */
 
-import { DecodeBuffer, decodedBytesOf, MIN_TIME } from "@ringtide/tsfile";
+import { DecodeBuffer, decodedBytesOf } from "@ringtide/tsfile";
 import { addCounts, type BlockCounts } from "../reads.ts";
 import type { ScanBatch, ScanRequest } from "../scans.ts";
 import { MAX_DEVICE_BYTES } from "./block-reader.ts";
@@ -12,7 +12,7 @@ import { FileLayer, type ScanTools } from "./file-layer.ts";
 import { HiddenPoints, type Selected } from "./hidden-points.ts";
 import { LogLayer } from "./log-layer.ts";
 import { MemoryLayer } from "./memory-layer.ts";
-import { endOf, findOverlaps } from "./overlaps.ts";
+import { findOverlaps } from "./overlaps.ts";
 import { mergeRuns, RunCollector, reverseRuns } from "./run-collector.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 import { isOutput, type Layer, SourcePass, type Steps, stepsOf } from "./source-pass.ts";
@@ -66,7 +66,7 @@ export function* scanFleet(replica: ReadableReplica, request: ScanRequest, tools
   for (const memtable of [...replica.flushing(), replica.state.memtable]) {
     const { minTime, maxTime } = memtable;
     if (minTime !== undefined && maxTime !== undefined && minTime <= range.to && maxTime >= range.from)
-      layers.push(new LogLayer(memtable, selected, endOf(layers) ?? MIN_TIME, isInPlace));
+      layers.push(new LogLayer(memtable, selected, isInPlace));
   }
   yield* findOverlaps(selection, request, layers, isInPlace);
   // A caller allocates its state for devices as they come. The order that has more runs then finds it sequentially.

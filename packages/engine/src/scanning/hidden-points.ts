@@ -12,7 +12,8 @@ export class HiddenPoints {
   /** The times before which points have expired. If there are several, each device has the position of its own. */
   floors: readonly bigint[] = [MIN_TIME];
   floorOf: Uint32Array = NO_FLOORS;
-  readonly #deletions = new Map<number, readonly Deletion[]>();
+  /** By position, for the devices that have any. */
+  readonly deletions = new Map<number, readonly Deletion[]>();
 
   /**
    * Selects all devices of a request, and may pause meanwhile. The result is the state at its return, so the caller must
@@ -28,7 +29,7 @@ export class HiddenPoints {
     // An expired row may have arrived during a pause.
     if (!hasFloors && hidesRows(replica, request)) Array.from(hidden.#findFloors(replica, request, ids));
     for (const id of deletions.devices())
-      for (const at of selection.listingsOf(id)) hidden.#deletions.set(at, deletions.of(id));
+      for (const at of selection.listingsOf(id)) hidden.deletions.set(at, deletions.of(id));
     return { selection, hidden };
   }
 
@@ -56,7 +57,7 @@ export class HiddenPoints {
       const { from, deletions } = devices[at] as CapturedDevice;
       const floor = floors.lastIndexOf(from);
       hidden.floorOf[at] = floor >= 0 ? floor : floors.push(from) - 1;
-      if (deletions.length > 0) hidden.#deletions.set(at, deletions);
+      if (deletions.length > 0) hidden.deletions.set(at, deletions);
     }
     if (floors.length > 0) hidden.floors = floors;
     return { selection: Selection.ofDevices(devices), hidden };
@@ -67,11 +68,11 @@ export class HiddenPoints {
   }
 
   get hasDeletions(): boolean {
-    return this.#deletions.size > 0;
+    return this.deletions.size > 0;
   }
 
   deletionsOf(at: number): readonly Deletion[] {
-    return (this.#deletions.size > 0 && this.#deletions.get(at)) || NO_DELETIONS;
+    return (this.deletions.size > 0 && this.deletions.get(at)) || NO_DELETIONS;
   }
 }
 

@@ -7,6 +7,7 @@ import { waitFor } from "@ringtide/common";
 import { ERA_SPAN, hasBit, isBytesType, LazyBatch, MAX_TIME, type Pack, pooledValues } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
+import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import { inLastRows, type LastOfMembers, type PackLasts } from "../sources/pack-lasts.ts";
 import { filledRows } from "../sources/source.ts";
@@ -14,13 +15,19 @@ import type { ReadableReplica } from "./device-queue.ts";
 import { FileLayer, type LoadedEntries, type ScanTools } from "./file-layer.ts";
 import { positionsOf } from "./fleet-scan.ts";
 import { HiddenPoints, type Selected } from "./hidden-points.ts";
-import { Buffers, RowBatcher } from "./log-layer.ts";
+import { RowBatcher } from "./log-layer.ts";
 import { type PackView, PackViews, ViewColumns } from "./pack-reader.ts";
 import { scanBatch } from "./run-collector.ts";
 import { SourcePass, type Steps } from "./source-pass.ts";
 
 const ERA_TICKS = Number(ERA_SPAN);
 const NO_VERSION = -1;
+
+/** The rows of a memtable, and for each of its buffers the position of its device in the selection, or -1. */
+interface Buffers {
+  readonly logged: LoggedRows;
+  readonly positions: Int32Array;
+}
 
 /**
  * Yields the latest row of each device, if it is in the range and has all series. With `takesPartialRows`, it may lack
@@ -107,12 +114,19 @@ class LatestRows {
     return true;
   }
 
-  searchMemory(memtable: Memtable, version: number): Buffers {
-    return new Buffers(memtable, this.pass.selection, (at, facts) => {
+  searchMemory({ buffers }: Memtable, version: number): Buffers {
+    const positions = new Int32Array(buffers.count);
+    const facts = new BufferFacts();
+    for (let buffer = 0; buffer < positions.length; buffer++) {
+      buffers.describe(buffer, facts);
+      const at = this.pass.selection.positionOf(facts.deviceId);
+      positions[buffer] = at;
+      if (at < 0) continue;
       if (facts.mayRepeatTime) this.#needsAll[at] = 1;
       if (facts.hasBlocks) this.isLeft[at] = 1;
       else if (this.#offer(at, facts.era, facts.last, version)) this.#addresses[at] = facts.latest;
-    });
+    }
+    return { logged: buffers.logged(), positions };
   }
 
   /** Makes the pass read the devices whose latest row so far may not be after this time. False if there are none. */
@@ -181,22 +195,22 @@ class LatestRows {
   }
 
   /** In the order of the buffers, the latest rows mostly follow each other in their pages. */
-  *readMemory(buffers: Buffers, version: number): Steps {
-    const batcher = new RowBatcher(this.pass, buffers);
-    for (let buffer = 0; buffer < buffers.count; ) {
-      buffer = this.#addRows(batcher, buffers, version, buffer);
+  *readMemory({ logged, positions }: Buffers, version: number): Steps {
+    const batcher = new RowBatcher(this.pass, logged);
+    for (let buffer = 0; buffer < positions.length; ) {
+      buffer = this.#addRows(batcher, positions, version, buffer);
       yield* batcher.take();
     }
   }
 
   /** Adds rows until the batch is full, and returns the next buffer. */
-  #addRows(batcher: RowBatcher, buffers: Buffers, version: number, from: number): number {
+  #addRows(batcher: RowBatcher, positions: Int32Array, version: number, from: number): number {
     let buffer = from;
-    for (; buffer < buffers.count; buffer++) {
-      const at = buffers.positionOf(buffer);
+    for (; buffer < positions.length; buffer++) {
+      const at = positions[buffer] as number;
       if (at < 0 || this.#versions[at] !== version) continue;
       if (!batcher.hasRoomIn(this.#eras[at] as number)) break;
-      if (!batcher.add(buffer, this.#addresses[at] as number, this.#offsets[at] as number, this.#needsAll[at] === 1))
+      if (!batcher.add(at, this.#addresses[at] as number, this.#offsets[at] as number, this.#needsAll[at] === 1))
         this.isLeft[at] = 1;
     }
     return buffer;

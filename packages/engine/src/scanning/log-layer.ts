@@ -3,6 +3,7 @@
 import {
   type allocateValues,
   type ColumnReader,
+  clampedOffset,
   DataType,
   ERA_SPAN,
   isBytesType,
@@ -12,7 +13,7 @@ import {
   storedType,
 } from "@ringtide/tsfile";
 import type { Memtable } from "../memory/memtable.ts";
-import { BufferFacts, type LoggedRows } from "../memory/row-buffer.ts";
+import type { LoggedRows } from "../memory/row-buffer.ts";
 import { ListReader, type RowList, takeListed } from "../memory/row-columns.ts";
 import type { Segment } from "../memory/row-log.ts";
 import {
@@ -26,6 +27,7 @@ import {
   startsRun,
 } from "../memory/row-pages.ts";
 import { boundsIn } from "../memory/segment-bounds.ts";
+import type { TimeRange } from "../reads.ts";
 import { ColumnLists, NO_SERIES } from "../sources/column-lists.ts";
 import type { Selected } from "./hidden-points.ts";
 import type { Selection } from "./selection.ts";
@@ -38,49 +40,17 @@ const BATCH_PAGE_BYTES = 1024 * 1024;
 const MAX_LISTED_COLUMNS = 4 * BATCH_VALUES;
 /** Each row is a run, so all batches share these. */
 const RUN_STARTS = Uint32Array.from({ length: BATCH_ROWS + 1 }, (_, row) => row);
-const ERA_TICKS = Number(ERA_SPAN);
-
-/** The numbers that `Buffers` has for each buffer. The list is `Shape.list`, or `UNNAMED` if the device lacks a series. */
-const POSITION = 0;
-const LIST = 1;
-const FIELDS = 2;
 /** The names in a row's format do not say where it has its series. */
 const UNNAMED = -2;
-
-/** What a scan needs of each buffer of a memtable. Rows mostly arrive in the order of the buffers, and so is this table. */
-export class Buffers {
-  readonly logged: LoggedRows;
-  readonly count: number;
-  readonly table: Int32Array;
-
-  /** Calls `visit` for each buffer of a selected device. The selection must be that of a whole request. */
-  constructor({ buffers }: Memtable, selection: Selection, visit: (at: number, facts: BufferFacts) => void) {
-    this.logged = buffers.logged();
-    this.count = buffers.count;
-    this.table = new Int32Array(FIELDS * buffers.count);
-    const lists = selection.shapes.map(({ list, steps }) => (steps.every((step) => step >= 0) ? list : UNNAMED));
-    const only = lists.every((list) => list === lists[0]) ? lists[0] : undefined;
-    const facts = new BufferFacts();
-    for (let buffer = 0; buffer < this.count; buffer++) {
-      buffers.describe(buffer, facts);
-      const at = selection.positionOf(facts.deviceId);
-      this.table[FIELDS * buffer + POSITION] = at;
-      if (at < 0) continue;
-      this.table[FIELDS * buffer + LIST] = only ?? (lists[selection.shapeOf[at] as number] as number);
-      visit(at, facts);
-    }
-  }
-
-  /** The position of a buffer's device in the selection, or -1. */
-  positionOf(buffer: number): number {
-    return this.table[FIELDS * buffer + POSITION] as number;
-  }
-}
 
 /** Finds the columns in which buffered rows have the series of their devices. */
 class ColumnFinder extends ColumnLists {
   readonly #logged: LoggedRows;
   readonly #selection: Selection;
+  /** By shape: its `list`, or `UNNAMED` if its devices lack a series. */
+  readonly #lists: readonly number[];
+  /** Set if that is the same for all shapes. */
+  readonly #onlyList: number | undefined;
   /** By list, the start of its columns in each layout. */
   readonly #starts = new Map<number, Map<RowLayout, number>>();
   /** By format: the list that was looked up last, plus 1, and the result. */
@@ -93,11 +63,15 @@ class ColumnFinder extends ColumnLists {
     super();
     this.#logged = logged;
     this.#selection = selection;
+    const lists = selection.shapes.map(({ list, steps }) => (steps.every((step) => step >= 0) ? list : UNNAMED));
+    this.#lists = lists;
+    this.#onlyList = lists.every((list) => list === lists[0]) ? lists[0] : undefined;
     this.#recent = new Int32Array(2 * logged.formats.length);
   }
 
   /** Returns where `columns` has those of a row, which has this format and belongs to the device at `at`. */
-  startOf(at: number, list: number, format: number, address: number): number {
+  startOf(at: number, format: number, address: number): number {
+    const list = this.#onlyList ?? (this.#lists[this.#selection.shapeOf[at] as number] as number);
     const recent = this.#recent;
     if (recent[2 * format] !== list + 1) {
       const layout = this.#logged.layouts[format];
@@ -160,7 +134,7 @@ class ColumnFinder extends ColumnLists {
 /** Collects buffered rows of one era, and returns them as a batch for each list of series. */
 export class RowBatcher {
   readonly #pass: SourcePass;
-  readonly #buffers: Buffers;
+  readonly #logged: LoggedRows;
   /** For each row: the position of its device in the selection, its time, and its entries in a `RowList`. */
   readonly #ids: Uint32Array;
   readonly #offsets: Float64Array;
@@ -173,18 +147,18 @@ export class RowBatcher {
   #page: DataView | undefined;
   #pageBytes = 0;
 
-  constructor(pass: SourcePass, buffers: Buffers) {
+  constructor(pass: SourcePass, logged: LoggedRows) {
     const lists = Array.from(pass.selection.lists.keys());
     const width = lists.reduce((most, series) => Math.max(most, series.length), 1);
-    const rows = buffers.logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
+    const rows = logged.segments.reduce((sum, segment) => sum + segment.rows, 1);
     const maxRows = Math.min(BATCH_ROWS, rows, Math.ceil(BATCH_VALUES / width));
     this.#pass = pass;
-    this.#buffers = buffers;
+    this.#logged = logged;
     this.#ids = new Uint32Array(maxRows);
     this.#offsets = new Float64Array(maxRows);
     this.#addresses = new Float64Array(maxRows);
     this.#starts = new Int32Array(maxRows);
-    this.#finder = new ColumnFinder(buffers.logged, pass.selection);
+    this.#finder = new ColumnFinder(logged, pass.selection);
     this.#hasTexts = lists.some((series) => series.some(({ type }) => isBytesType(storedType(type))));
   }
 
@@ -198,10 +172,10 @@ export class RowBatcher {
 
   /** Adds the rows of a segment that the pass needs, until the batch is full. Returns the next row. */
   addLogged(segment: Segment, from: number, end: number): number {
-    const { page, address, buffers, places, first } = segment;
+    const { page, address, deviceIds, places, first } = segment;
     const pass = this.#pass;
-    const { isRead, high, needsOnlyTimes } = pass;
-    const { table, logged } = this.#buffers;
+    const { selection, isRead, high, needsOnlyTimes } = pass;
+    const { formats } = this.#logged;
     const isCovered = pass.covers(first, segment.last);
     const hasOneTime = first === segment.last;
     const ids = this.#ids;
@@ -211,16 +185,13 @@ export class RowBatcher {
     const last = Math.min(end, from + ids.length - this.#rows);
     let count = this.#rows;
     for (let row = from; row < last; row++) {
-      const fields = FIELDS * ((buffers[row] as number) | 0);
-      const at = table[fields + POSITION] as number;
+      const at = selection.positionOf(deviceIds[row] as number);
       if (at < 0 || isRead[at] === 0) continue;
       const place = places[row] as number;
       const number = formatNumberOf(page, place);
-      const offset = hasOneTime ? first : offsetOf(logged.formats[number] as RowFormat, page, place);
+      const offset = hasOneTime ? first : offsetOf(formats[number] as RowFormat, page, place);
       if (!isCovered && (offset < pass.lowOf(at) || offset > high)) continue;
-      const start = needsOnlyTimes
-        ? 0
-        : this.#finder.startOf(at, table[fields + LIST] as number, number, address + place);
+      const start = needsOnlyTimes ? 0 : this.#finder.startOf(at, number, address + place);
       if (start === NO_SERIES) continue;
       ids[count] = at;
       offsets[count] = offset;
@@ -232,13 +203,11 @@ export class RowBatcher {
     return last;
   }
 
-  /** Adds a row of a buffer, unless it has none of the device's series, or not all with `needsAll`. */
-  add(buffer: number, address: number, offset: number, needsAll: boolean): boolean {
-    const { table, logged } = this.#buffers;
-    const at = table[FIELDS * buffer + POSITION] as number;
-    const page = pageOf(logged.pages, address);
+  /** Adds a row of the device at `at`, unless it has none of its series, or not all with `needsAll`. */
+  add(at: number, address: number, offset: number, needsAll: boolean): boolean {
+    const page = pageOf(this.#logged.pages, address);
     const format = formatNumberOf(page, startOf(address));
-    const start = this.#finder.startOf(at, table[FIELDS * buffer + LIST] as number, format, address);
+    const start = this.#finder.startOf(at, format, address);
     if (start === NO_SERIES || (needsAll && !this.#hasAllSeries(at, start))) return false;
     const row = this.#rows++;
     this.#ids[row] = at;
@@ -262,7 +231,7 @@ export class RowBatcher {
 
   *take(): Steps {
     const { selection, needsOnlyTimes } = this.#pass;
-    const { logged } = this.#buffers;
+    const logged = this.#logged;
     const count = this.#rows;
     if (count === 0) return;
     const ids = this.#ids.subarray(0, count);
@@ -343,49 +312,80 @@ export class LogLayer implements Layer {
   readonly name: string;
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  readonly #buffers: Buffers;
-  /** By device. */
-  readonly #stamps: Uint32Array;
+  readonly #logged: LoggedRows;
+  readonly #selection: Selection;
 
   /**
-   * The memtable must have rows, and older layers must end by `olderEnd`. Clears `isInPlace` for the devices that the log
-   * cannot serve: those with blocks, with a repeated time, or with a deletion that came after their rows.
+   * The memtable must have rows. Clears `isInPlace` for the devices that the log cannot serve: those with blocks, with a
+   * repeated time, or with a deletion that came after their rows. The selection must list no device twice.
    */
-  constructor(memtable: Memtable, { selection, hidden }: Selected, olderEnd: bigint, isInPlace: Uint8Array) {
-    const stamps = new Uint32Array(isInPlace.length);
-    // Rounding times to doubles keeps their order, so a row that is not after the end never seems to be.
-    const end = Number(olderEnd);
-    this.name = `m${memtable.serial}`;
-    this.minTime = memtable.minTime as bigint;
-    this.maxTime = memtable.maxTime as bigint;
-    this.#stamps = stamps;
-    this.#buffers = new Buffers(memtable, selection, (at, facts) => {
-      const isDeletedFrom = hidden.hasDeletions && (hidden.deletionsOf(at).at(-1)?.index ?? 0) > facts.index;
-      if (facts.hasBlocks || facts.mayRepeatTime || isDeletedFrom) isInPlace[at] = 0;
-      const base = facts.era * ERA_TICKS;
-      // Once a buffer has a row after the older layers, only a late row can overlap them.
-      if (base + facts.first <= end)
-        stamps[at] = base + facts.last > end ? 2 * (facts.lateRows + 1) : 2 * facts.rows + 1;
-    });
+  constructor({ serial, minTime, maxTime, buffers }: Memtable, { selection, hidden }: Selected, isInPlace: Uint8Array) {
+    this.name = `m${serial}`;
+    this.minTime = minTime as bigint;
+    this.maxTime = maxTime as bigint;
+    this.#logged = buffers.logged();
+    this.#selection = selection;
+    for (const deviceId of buffers.irregularDevices) {
+      const at = selection.positionOf(deviceId);
+      if (at >= 0) isInPlace[at] = 0;
+    }
+    for (const [at, deletions] of hidden.deletions) {
+      const buffer = buffers.find(selection.deviceIds[at] as number);
+      if (buffer !== undefined && (deletions.at(-1)?.index ?? 0) > buffers.indexOf(buffer)) isInPlace[at] = 0;
+    }
   }
 
-  stampOf(at: number): number {
-    return this.#stamps[at] as number;
+  /** A device's stamp is the number of its rows up to `end`. */
+  *stampsOf(end: bigint, { from, to }: TimeRange): Steps<Uint32Array | undefined> {
+    const inRange = yield* this.#countRows({ from, to: to < end ? to : end });
+    if (inRange === undefined || (from <= this.minTime && to >= end)) return inRange;
+    return yield* this.#countRows({ from: this.minTime, to: end });
+  }
+
+  /** Returns the number of each device's rows in a range, or undefined if no device has any. */
+  *#countRows(range: TimeRange): Steps<Uint32Array | undefined> {
+    const counts = new Uint32Array(this.#selection.deviceIds.length);
+    let found = 0;
+    for (const { segment, base, end } of this.#segmentsIn(range)) {
+      found += this.#countIn(segment, end, clampedOffset(base, range.from), clampedOffset(base, range.to), counts);
+      yield;
+    }
+    return found === 0 ? undefined : counts;
+  }
+
+  #countIn(segment: Segment, end: number, low: number, high: number, counts: Uint32Array): number {
+    const { page, deviceIds, places } = segment;
+    const isCovered = segment.first >= low && segment.last <= high;
+    let found = 0;
+    for (let row = 0; row < end; row++) {
+      const at = this.#selection.positionOf(deviceIds[row] as number);
+      const place = places[row] as number;
+      const offset = isCovered ? low : offsetOf(formatOf(this.#logged.formats, page, place), page, place);
+      if (at < 0 || offset < low || offset > high) continue;
+      (counts[at] as number)++;
+      found++;
+    }
+    return found;
+  }
+
+  /** The segments that overlap a range, each with the start of its era and the number of its rows in this layer. */
+  *#segmentsIn({ from, to }: TimeRange): Generator<{ segment: Segment; base: bigint; end: number }> {
+    const { segments, lastRows } = this.#logged;
+    for (const segment of segments) {
+      const base = BigInt(segment.era) * ERA_SPAN;
+      if (base + BigInt(segment.first) > to || base + BigInt(segment.last) < from) continue;
+      yield { segment, base, end: segment === segments.at(-1) ? lastRows : segment.rows };
+    }
   }
 
   *read(pass: SourcePass): Steps {
-    const { logged } = this.#buffers;
-    const { segments, lastRows } = logged;
-    const { from, to } = pass.request.range;
-    const batcher = new RowBatcher(pass, this.#buffers);
-    for (const segment of segments) {
+    const logged = this.#logged;
+    const batcher = new RowBatcher(pass, logged);
+    for (const { segment, base, end } of this.#segmentsIn(pass.request.range)) {
       yield;
-      const base = BigInt(segment.era) * ERA_SPAN;
-      if (base + BigInt(segment.first) > to || base + BigInt(segment.last) < from) continue;
       const { first, last } = segment;
       const statisticsOf: RowBounds["statisticsOf"] = (series) => boundsIn(logged, segment, series);
       if (!pass.needsAnyRows({ base, first, last, statisticsOf })) continue;
-      const end = segment === segments.at(-1) ? lastRows : segment.rows;
       for (let row = 0; row < end; ) {
         while (!batcher.hasRoomIn(segment.era)) yield* batcher.take();
         pass.moveTo(base);

@@ -32,10 +32,12 @@ export class MemoryLayer implements Layer {
     this.maxTime = latest === undefined ? MIN_TIME : latest.base + BigInt(latest.last);
   }
 
-  stampOf(at: number, end: bigint): number {
-    const { inMemory } = this.#devices[at] as CapturedDevice;
-    if (inMemory.every(({ base, first }) => base + BigInt(first) > end)) return 0;
-    return 1 + ((inMemory.at(-1) as Source).index % MAX_STAMP);
+  *stampsOf(end: bigint): Steps<Uint32Array> {
+    yield;
+    return Uint32Array.from(this.#devices, ({ inMemory }) => {
+      const mayOverlap = inMemory.some(({ base, first }) => base + BigInt(first) <= end);
+      return mayOverlap ? 1 + ((inMemory.at(-1) as Source).index % MAX_STAMP) : 0;
+    });
   }
 
   *read(pass: SourcePass): Steps {

@@ -70,24 +70,29 @@ export function* findOverlaps(
       .filter(({ minTime, maxTime }) => maxTime >= layer.minTime && (!isUnordered || minTime <= layer.maxTime));
     const end = endOf(older);
     if (end === undefined || end < request.range.from) continue;
+    const stamps =
+      layer.stampsOf === undefined
+        ? new Uint32Array(isInPlace.length).fill(1)
+        : yield* layer.stampsOf(end, request.range);
+    if (stamps === undefined) continue;
     const all = [...older, layer];
     const key = `${isUnordered ? "equal" : "late"} ${all.map(({ name }) => name).join()}`;
     const known = new KnownOverlaps(all.findLast(({ file }) => file !== undefined)?.file?.overlaps, key);
-    const isUnknown = applyKnown(selection, layer, end, known, isInPlace);
+    const isUnknown = applyKnown(selection, stamps, known, isInPlace);
     if (isUnknown === undefined) continue;
     const probe = new Probe(selection, request, layer, older);
     yield* probe.run(isUnknown.slice(), { from: layer.minTime, to: end });
     for (let at = 0; at < isUnknown.length; at++) {
       if (isUnknown[at] === 0) continue;
       const found = probe.isFound[at] as number;
-      known.set(selection.deviceIds[at] as number, 2 * (layer.stampOf?.(at, end) ?? 1) + found);
+      known.set(selection.deviceIds[at] as number, 2 * (stamps[at] as number) + found);
       isInPlace[at] = 1 - found;
     }
   }
 }
 
 /** The latest time of these layers. */
-export function endOf(layers: readonly Layer[]): bigint | undefined {
+function endOf(layers: readonly Layer[]): bigint | undefined {
   return layers.reduce<bigint | undefined>(
     (end, { maxTime }) => (end === undefined || maxTime > end ? maxTime : end),
     undefined,
@@ -97,14 +102,13 @@ export function endOf(layers: readonly Layer[]): bigint | undefined {
 /** Returns 1 for each device that must be probed, or undefined if there is none. */
 function applyKnown(
   { deviceIds }: Selection,
-  layer: Layer,
-  end: bigint,
+  stamps: Uint32Array,
   known: KnownOverlaps,
   isInPlace: Uint8Array,
 ): Uint8Array | undefined {
   let isUnknown: Uint8Array | undefined;
   for (let at = 0; at < isInPlace.length; at++) {
-    const stamp = layer.stampOf === undefined ? 1 : layer.stampOf(at, end);
+    const stamp = stamps[at] as number;
     if (stamp === 0 || isInPlace[at] === 0) continue;
     const result = known.get(deviceIds[at] as number);
     if (result >>> 1 === stamp) isInPlace[at] = 1 - (result & 1);

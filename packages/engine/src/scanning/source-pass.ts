@@ -14,7 +14,7 @@ import {
   sliceBatch,
   type TimeVector,
 } from "@ringtide/tsfile";
-import { countBlocks, type StatisticsOf } from "../reads.ts";
+import { countBlocks, type StatisticsOf, type TimeRange } from "../reads.ts";
 import type { Runs, ScanBatch, ScannedSeries, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
 import { deletionsOver, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { CapturedDevice, requiredOf } from "./device-queue.ts";
@@ -61,10 +61,10 @@ export interface Layer {
   readonly maxTime: bigint;
   readonly file?: ScannedFile;
   /**
-   * Only for memory: a positive number that changes when a device gets a row that may overlap older layers, which end at
-   * `end`. It is 0 if the device has no such row.
+   * Only for memory: for each device, a number that changes when it gets a row that may overlap older layers, which end at
+   * `end`. It is 0 if the device has no such row. The result may be undefined if no device has one in the range.
    */
-  stampOf?(at: number, end: bigint): number;
+  stampsOf?(end: bigint, range: TimeRange): Steps<Uint32Array | undefined>;
   read(pass: SourcePass): Steps;
 }
 
