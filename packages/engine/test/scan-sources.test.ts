@@ -161,6 +161,16 @@ it("finds a row that overwrites one in a file while the device has no later row"
   await fleet.check();
 });
 
+it("finds an overwritten row in any range, after scans of ranges without it", async () => {
+  const fleet = await openFleet();
+  fleet.write([15]);
+  await fleet.check({ range: { from: 12n, to: 17n } });
+  fleet.write([20], [FIRST]);
+  fleet.write([30], [SECOND]);
+  for (const from of [31n, 30n, 21n, 20n, 0n])
+    for (const to of [19n, 20n, 30n, 50n]) await fleet.check({ range: { from, to } });
+});
+
 it("does not merge late rows that overwrite none, unless the scan has an order", async () => {
   const fleet = await openFleet();
   fleet.write([15, 45]);

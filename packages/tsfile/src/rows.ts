@@ -255,14 +255,25 @@ export function spliceColumns(
   const views = sources.map((source) => wordsOf(source.values as WordValues));
   const maps = sources.map((source) => source.present);
   const present = maps.some((map) => map !== undefined) ? fullPresence(rows) : undefined;
+  // One copy of the source that has most ranges is faster than a loop over them.
+  const copied = mostFrequent(choices, sources.length);
+  out.set((views[copied] as Int32Array).subarray(0, out.length));
   for (let i = 0, from = 0; i < ends.length; from = ends[i++] as number) {
     const words = views[choices[i] as number] as Int32Array;
     const map = maps[choices[i] as number];
     const to = ends[i] as number;
-    for (let word = from << shift; word < to << shift; word++) out[word] = words[word] as number;
+    if (choices[i] !== copied)
+      for (let word = from << shift; word < to << shift; word++) out[word] = words[word] as number;
     if (map !== undefined) copyNulls(map, from, to, present as Uint8Array);
   }
   return { type, values, present } as Column;
+}
+
+/** The choices are below `count`. */
+function mostFrequent(choices: readonly number[], count: number): number {
+  const uses = new Array<number>(count).fill(0);
+  for (const choice of choices) (uses[choice] as number)++;
+  return uses.indexOf(Math.max(...uses));
 }
 
 type WordValues = Exclude<FixedValues, Uint8Array>;
