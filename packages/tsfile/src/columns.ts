@@ -81,7 +81,19 @@ export function copyBits(
   out: Uint8Array,
   at: number,
 ): void {
-  for (let i = 0; i < count; i++) if (hasBit(present, from + i)) setBit(out, at + i);
+  const end = at + count;
+  for (let byte = at >>> 3; byte << 3 < end; byte++) {
+    const bits = present === undefined ? 0xff : eightBitsFrom(present, from + (byte << 3) - at);
+    (out[byte] as number) |= bits & bitsOfRows(byte, at, end);
+  }
+}
+
+/** The low eight bits are those of the rows from `row` on. Those outside the null map are 0. */
+function eightBitsFrom(present: Uint8Array, row: number): number {
+  const byte = row >> 3;
+  const low = byte < 0 ? 0 : (present[byte] as number);
+  const high = byte + 1 < present.length ? (present[byte + 1] as number) : 0;
+  return ((high << 8) | low) >> (row & 7);
 }
 
 /** The numbers of the rows that have a value, ascending. */

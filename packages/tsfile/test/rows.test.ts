@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { copyBits, hasBit, presenceBytes, setBit } from "../src/columns.ts";
 import {
   aggregateRange,
   type Column,
@@ -129,6 +130,20 @@ describe("rows of a batch", () => {
       for (let i = 0; i < 11; i++) expect([isPresent(column, i), valueAt(column, i)]).toEqual([false, null]);
     }
   });
+});
+
+it("copies the bits of a null map between any positions, and sets no others", () => {
+  const positions = Array.from({ length: 24 }, (_, row) => row);
+  for (const present of [Uint8Array.of(0b1011_0001, 0b0110_1110, 0b1100_1011), undefined])
+    for (const from of positions)
+      for (const at of positions.slice(0, 10))
+        for (const count of positions.slice(0, 25 - from)) {
+          const out = new Uint8Array(presenceBytes(at + count) + 1);
+          const expected = out.slice();
+          copyBits(present, from, count, out, at);
+          for (let i = 0; i < count; i++) if (hasBit(present, from + i)) setBit(expected, at + i);
+          expect(out.join(), `${count} bits from ${from} to ${at}`).toBe(expected.join());
+        }
 });
 
 describe("statistics of a range of rows", () => {
