@@ -133,19 +133,35 @@ export class HeldRows {
 
   #batchOf(timeline: TimelineRows): HeldBatch {
     const { rows, times, sources, lengths, runs } = timeline;
+    // A large input has many timelines, so the work for each must not depend on all its rows.
+    const { inputRows, renumbered } = usedRowsOf(timeline);
     const columns = this.#outputs.map(({ input, held }) => {
-      const column = this.#input.columns[input] as Column;
-      return held === undefined ? pointsOf(column, sources) : held.columnFor(column, timeline);
+      const column = takeColumn(this.#input.columns[input] as Column, inputRows);
+      return held === undefined ? pointsOf(column, renumbered.sources) : held.columnFor(column, renumbered);
     });
     columns.push({ type: DataType.DOUBLE, values: lengths, present: undefined });
     return { rows, times, columns, sources, runs };
   }
 }
 
+/** Returns the rows of the input that a timeline has, and the timeline with positions among those as its sources. */
+function usedRowsOf(timeline: TimelineRows): { readonly inputRows: Uint32Array; readonly renumbered: TimelineRows } {
+  const sources = timeline.sources.slice();
+  const inputRows = new Uint32Array(sources.length);
+  let count = 0;
+  for (let row = 0; row < sources.length; row++) {
+    if (sources[row] === INSERTED) continue;
+    inputRows[count] = sources[row] as number;
+    sources[row] = count++;
+  }
+  return { inputRows: inputRows.subarray(0, count), renumbered: { ...timeline, sources } };
+}
+
+/** The column has the rows of these sources, in their order. */
 function pointsOf(column: Column, sources: Int32Array): Column {
-  const rows = new Uint32Array(sources);
-  if (!sources.includes(INSERTED)) return takeColumn(column, rows);
   const none = rowsOf(column);
+  if (none === sources.length) return column;
+  const rows = new Uint32Array(sources);
   for (let row = 0; row < rows.length; row++) if (sources[row] === INSERTED) rows[row] = none;
   return takeColumn(concatColumns([column, emptyColumn(column.type, 1)]), rows);
 }
