@@ -214,7 +214,7 @@ describe("the target of a continuous query equals the same SELECT over the whole
     const createdMs = await at.create(queries);
     await at.cluster.run(3000);
     // Only one device has a TTL, so its expiry must not cost the other one a window.
-    await at.run("SET TTL TO root.source.d0 12700");
+    await at.run("SET TTL TO root.source.d0 12700ms");
     await at.cluster.run(18_000);
     for (const query of queries) await at.expectRule(query, createdMs, "kept");
   });
