@@ -17,7 +17,7 @@ export function leaderText(leader: number): string {
 /** Says how many nodes may fail. Returns no line if that is unknown. */
 export function toleranceLines(tolerableFailures: number | undefined): readonly string[] {
   if (tolerableFailures === undefined) return [];
-  return [`${tolerableFailures === 0 ? "no node" : countText(tolerableFailures, "node")} may fail right now`];
+  return [tolerableFailures === 0 ? "the loss of a node can stop writes" : `writes survive the loss of ${countText(tolerableFailures, "node")}`];
 }
 
 /** The maximum number of groups that a line lists. */
@@ -30,8 +30,8 @@ export function siteLines(sites: readonly SiteReport[] | undefined): readonly st
     .filter(({ wouldStop }) => wouldStop.length > 0)
     .map(({ site, wouldStop }) => `losing site ${site} would stop ${listed(wouldStop, MAX_LISTED)}`);
   const spare = sites.filter(({ wouldStop }) => wouldStop.length === 0).map(({ site }) => site);
-  const some = spare.length === 0 ? "no site" : `site ${spare.join(" or ")}`;
-  const verdict = `${losses.length === 0 ? "any one site" : some} may fail right now`;
+  const some = losses.length === 0 ? "any one site" : `site ${spare.join(" or ")}`;
+  const verdict = spare.length === 0 ? "the loss of any site stops writes" : `writes survive the loss of ${some}`;
   return [...losses, verdict].map((line) => wrapped(line, ""));
 }
 

@@ -293,10 +293,10 @@ it("doctor says which site may fail before its verdict", () => {
     const sites = stopped.map((wouldStop, i) => ({ site: "abc".charAt(i), nodes: [i + 1], wouldStop }));
     return doctorText({ problems: [], sites }).split("\n");
   };
-  expect(linesOf([], [], [])).toEqual(["any one site may fail right now", "nothing is wrong"]);
+  expect(linesOf([], [], [])).toEqual(["writes survive the loss of any one site", "nothing is wrong"]);
   expect(linesOf(["meta", "data(1,0)"], [], []).slice(0, 2)).toEqual([
     "losing site a would stop meta, data(1,0)",
-    "site b or c may fail right now",
+    "writes survive the loss of site b or c",
   ]);
-  expect(linesOf(["meta"], ["meta"])).toContain("no site may fail right now");
+  expect(linesOf(["meta"], ["meta"])).toContain("the loss of any site stops writes");
 });

@@ -52,13 +52,13 @@ describe.skipIf(!hasChromium)("the console of a cluster that changes", () => {
   it("says without a click which node is down, and its command brings the node back", async () => {
     const page = await openConsole(cluster);
     await page.getByText("No problems. 3 of 3 nodes up").waitFor();
-    await page.getByText("1 node may fail right now").waitFor();
+    await page.getByText("Writes survive the loss of 1 node").waitFor();
     await killNode(cluster.directory, 2);
     await problems(page)
       .getByText(/^Node 2 /)
       .waitFor();
     await page.getByText("2 of 3 nodes up").waitFor();
-    await page.getByText("No node may fail right now").waitFor();
+    await page.getByText("The loss of a node can stop writes").waitFor();
     await problems(page).getByText("2 of 3 replicas up to date").waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
     await shell(await commandOf(problems(page), "restart 2"));

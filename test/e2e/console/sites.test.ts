@@ -21,7 +21,7 @@ it.skipIf(!hasChromium)("the console, status and doctor say which of two sites m
 
   const port = cluster.nodes[0]?.rpc.split(":")[1] as string;
   const nodetool = (command: string) => runScript("nodetool.sh", ["-h", "127.0.0.1", "-p", port, command]);
-  const lines = `losing site east ${stopped}\nsite west may fail right now\n1 node may fail right now\n`;
+  const lines = `losing site east ${stopped}\nwrites survive the loss of site west\nwrites survive the loss of 1 node\n`;
   await expect.poll(() => nodetool("doctor")).toMatchObject({ code: 0, out: expect.stringContaining(lines) });
   await expect.poll(async () => (await nodetool("status")).out).toContain(lines);
   expect((await nodetool("status")).out).toMatch(/3\W+west\/rack1\W+1\.5/);

@@ -53,7 +53,7 @@ it("a healthy cluster passes all checks, and tolerates one failure", async () =>
         "ringtide_ready_for_writes 1",
       ]),
     );
-  await expect.poll(async () => (await nodetool("status")).out).toMatch(/\n1 node may fail right now\n$/);
+  await expect.poll(async () => (await nodetool("status")).out).toMatch(/\nwrites survive the loss of 1 node\n$/);
 });
 
 it("a read-only cluster is not ready for writes", async () => {
@@ -94,6 +94,6 @@ it("without two nodes, the third is not ready for writes, and wait returns when 
   for (const node of [2, 3]) await restartNode(cluster.directory, node);
   expect(await waiting.finished()).toMatchObject({
     code: 0,
-    out: "the cluster is fully replicated and at rest\n1 node may fail right now\n",
+    out: "the cluster is fully replicated and at rest\nwrites survive the loss of 1 node\n",
   });
 });

@@ -155,7 +155,7 @@ it("shows groups, slots, data placement, logs and configuration", async () => {
   await findsOnly(1);
   await expect
     .poll(() => ask(1, "doctor"))
-    .toEqual({ code: 0, out: "1 node may fail right now\nnothing is wrong\n", err: "" });
+    .toEqual({ code: 0, out: "writes survive the loss of 1 node\nnothing is wrong\n", err: "" });
 });
 
 it("shows the leader sites, and refuses a site without a node", async () => {

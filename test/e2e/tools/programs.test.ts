@@ -129,7 +129,7 @@ describe("start-node.sh and stop-node.sh", () => {
     expect(await doctor()).not.toMatch(/replicas-differ/);
     expect(await runScript("nodetool.sh", ["-p", `${first.rpc}`, "wait"])).toMatchObject({
       code: 0,
-      out: "the cluster is fully replicated and at rest\n1 node may fail right now\n",
+      out: "the cluster is fully replicated and at rest\nwrites survive the loss of 1 node\n",
     });
   });
 

@@ -183,7 +183,7 @@ async function addTwoMachines(first: Machine): Promise<void> {
   }
   shows("doctor reminds", (await first.type(doctor, ROOT_PASSWORD)).out, /run: nodetool replicas 3/);
   await type(first, replicate);
-  shows("wait prints", await type(first, wait), /1 node may fail right now/);
+  shows("wait prints", await type(first, wait), /writes survive the loss of 1 node/);
   await eventually("doctor finds no problem", async () => (await first.type(doctor, ROOT_PASSWORD)).code === 0);
   shows("doctor prints", await type(first, doctor), /nothing is wrong.*/);
   const { sent, failed } = await stopSending();

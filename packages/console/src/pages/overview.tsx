@@ -56,7 +56,7 @@ export function OverviewPage(): JSX.Element {
 function Sites({ sites }: { readonly sites: readonly SiteReport[] }): JSX.Element {
   const mayAnyFail = sites.every(({ wouldStop }) => wouldStop.length === 0);
   return (
-    <Card title="Sites" aside={mayAnyFail ? "Any one site may fail right now" : "The loss of a site can stop writes"}>
+    <Card title="Sites" aside={mayAnyFail ? "Writes survive the loss of any one site" : "The loss of a site can stop writes"}>
       {sites.map(({ site, nodes, wouldStop }) => (
         <p key={site}>
           <strong>{site}</strong> ({nodesText(nodes)}): {lossText(wouldStop)}
@@ -82,7 +82,7 @@ function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element 
         {up} of {counted(nodes.length, "node")} up
       </a>
       , {counted(replicas, "replica")} {isUnderReplicated ? "configured" : "of all data"}.{" "}
-      <strong>{tolerableFailures === 0 ? "No node" : counted(tolerableFailures, "node")} may fail right now.</strong>
+      <strong>{tolerableFailures === 0 ? "The loss of a node can stop writes." : `Writes survive the loss of ${counted(tolerableFailures, "node")}.`}</strong>
     </>
   );
   if (problems.length === 0)

@@ -29,7 +29,7 @@ export class HealthMetrics {
     this.#statuses = new Shared(clock, SHARED_MS, () => cluster.clusterStatus());
     this.#tolerableFailures = gauge(
       "tolerable_failures",
-      "Nodes that may fail right now without stopping writes, as this node sees the cluster",
+      "Nodes that the cluster can lose without stopping writes, as this node sees the cluster",
     );
     this.#siteDependentGroups = gauge(
       "site_dependent_groups",
