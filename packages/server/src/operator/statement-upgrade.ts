@@ -94,7 +94,7 @@ export function statementRemarks({ changedStatements = [] }: Evidence): readonly
     return {
       remark: "statement-changed",
       text: `${kind} ${name} of user ${owner} was written for an earlier release: ${subject} ${effect}`,
-      advice: `check its result: ${advice}. Once all nodes are upgraded, ${HOW_TO_CONFIRM[kind]} to end this note (docs/upgrading.md)`,
+      advice: `check its result: ${advice}. Once all nodes are upgraded, ${HOW_TO_CONFIRM[kind]} to end this note (CHANGELOG.md)`,
     };
   });
 }
