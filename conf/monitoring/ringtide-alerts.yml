@@ -51,8 +51,8 @@ groups:
         annotations:
           summary: "{{ $value }} groups have fewer up-to-date replicas than configured"
           description: >-
-            Do not stop a node now. nodetool doctor names the groups and the cause, and says how many nodes may fail. If
-            replicas are being copied, nodetool wait shows the progress.
+            Do not stop a node now. nodetool doctor names the groups and the cause, and says how many nodes the cluster
+            can lose. If replicas are being copied, nodetool wait shows the progress.
 
       - alert: RingtideNodeDead
         expr: max by (job, member) (ringtide_member_dead) == 1

@@ -14,16 +14,17 @@ export function leaderText(leader: number): string {
   return leader === 0 ? "none" : String(leader);
 }
 
-/** Says how many nodes may fail. Returns no line if that is unknown. */
+/** Says how many nodes the cluster can lose. Returns no line if that is unknown. */
 export function toleranceLines(tolerableFailures: number | undefined): readonly string[] {
   if (tolerableFailures === undefined) return [];
-  return [tolerableFailures === 0 ? "the loss of a node can stop writes" : `writes survive the loss of ${countText(tolerableFailures, "node")}`];
+  if (tolerableFailures === 0) return ["the loss of a node can stop writes"];
+  return [`writes survive the loss of ${countText(tolerableFailures, "node")}`];
 }
 
 /** The maximum number of groups that a line lists. */
 const MAX_LISTED = 5;
 
-/** Says which groups the loss of each site would stop, and which sites may fail. */
+/** Says which groups the loss of each site would stop, and which sites the cluster can lose. */
 export function siteLines(sites: readonly SiteReport[] | undefined): readonly string[] {
   if (sites === undefined) return [];
   const losses = sites

@@ -288,7 +288,7 @@ it("doctor prints problems, then notes, then counters, and its verdict last", ()
   expect(text).toMatch(/^node-down: a\n.*\nnote: c\n.*\n\nHTTP and MQTT.*\nline protocol.*\n\n1 problem$/);
 });
 
-it("doctor says which site may fail before its verdict", () => {
+it("doctor says which site the cluster can lose before its verdict", () => {
   const linesOf = (...stopped: string[][]) => {
     const sites = stopped.map((wouldStop, i) => ({ site: "abc".charAt(i), nodes: [i + 1], wouldStop }));
     return doctorText({ problems: [], sites }).split("\n");

@@ -6,7 +6,7 @@ import { runScript } from "../../support/scripts.ts";
 import { accessibilityProblems, hasChromium, openConsole } from "./support.ts";
 import { card } from "./tables.ts";
 
-it.skipIf(!hasChromium)("the console, status and doctor say which of two sites may fail", async () => {
+it.skipIf(!hasChromium)("the console, status and doctor say which of two sites the cluster can lose", async () => {
   const cluster = await startTestCluster({ flags: { location: "east" } });
   onTestFinished(() => endTestCluster(cluster));
   const flags = { ...cluster.flags, location: "west/rack1", weight: "1.5" };
@@ -15,7 +15,7 @@ it.skipIf(!hasChromium)("the console, status and doctor say which of two sites m
   const stopped = "would stop meta, data(1,0), data(2,0), data(3,0)";
 
   const page = await openConsole(cluster, { fragment: "#/overview" });
-  await card(page, "Sites").getByText("west (node 3): may fail").waitFor();
+  await card(page, "Sites").getByText("west (node 3): writes survive its loss").waitFor();
   await card(page, "Sites").getByText(`east (nodes 1 and 2): its loss ${stopped}`).waitFor();
   expect(await accessibilityProblems(page)).toEqual([]);
 

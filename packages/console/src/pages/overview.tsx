@@ -54,9 +54,9 @@ export function OverviewPage(): JSX.Element {
 }
 
 function Sites({ sites }: { readonly sites: readonly SiteReport[] }): JSX.Element {
-  const mayAnyFail = sites.every(({ wouldStop }) => wouldStop.length === 0);
+  const survivesAny = sites.every(({ wouldStop }) => wouldStop.length === 0);
   return (
-    <Card title="Sites" aside={mayAnyFail ? "Writes survive the loss of any one site" : "The loss of a site can stop writes"}>
+    <Card title="Sites" aside={survivesAny ? "Writes survive the loss of any one site" : "The loss of a site can stop writes"}>
       {sites.map(({ site, nodes, wouldStop }) => (
         <p key={site}>
           <strong>{site}</strong> ({nodesText(nodes)}): {lossText(wouldStop)}
@@ -67,9 +67,14 @@ function Sites({ sites }: { readonly sites: readonly SiteReport[] }): JSX.Elemen
 }
 
 function lossText(groups: readonly string[]): string {
-  if (groups.length === 0) return "may fail";
+  if (groups.length === 0) return "writes survive its loss";
   const more = groups.length > NAMED_GROUPS ? ` and ${groups.length - NAMED_GROUPS} more` : "";
   return `its loss would stop ${groups.slice(0, NAMED_GROUPS).join(", ")}${more}`;
+}
+
+function toleranceText(tolerableFailures: number): string {
+  if (tolerableFailures === 0) return "The loss of a node can stop writes.";
+  return `Writes survive the loss of ${counted(tolerableFailures, "node")}.`;
 }
 
 function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element {
@@ -82,7 +87,7 @@ function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element 
         {up} of {counted(nodes.length, "node")} up
       </a>
       , {counted(replicas, "replica")} {isUnderReplicated ? "configured" : "of all data"}.{" "}
-      <strong>{tolerableFailures === 0 ? "The loss of a node can stop writes." : `Writes survive the loss of ${counted(tolerableFailures, "node")}.`}</strong>
+      <strong>{toleranceText(tolerableFailures)}</strong>
     </>
   );
   if (problems.length === 0)

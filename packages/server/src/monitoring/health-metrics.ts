@@ -33,7 +33,7 @@ export class HealthMetrics {
     );
     this.#siteDependentGroups = gauge(
       "site_dependent_groups",
-      "Groups that would accept no writes if `site` failed right now. Absent with fewer than two sites",
+      "Groups that would accept no writes if `site` were lost. Absent with fewer than two sites",
       ["site"],
     );
     this.#underReplicated = gauge(

@@ -204,7 +204,7 @@ function placeProblems(evidence: Evidence, { group, members }: Group): readonly 
   return [
     {
       problem: "same-place",
-      text: `replicas of ${name} share a site, rack or machine and may fail together: nodes ${members.join(", ")}`,
+      text: `replicas of ${name} share a site, rack or machine and could fail together: nodes ${members.join(", ")}`,
       advice:
         "make sure that nodes in other locations are running and have room for the group's files and series; a replica then moves there automatically",
       commands: [nodetool(evidence, "status")],
