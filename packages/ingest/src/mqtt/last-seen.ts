@@ -1,28 +1,20 @@
 /*
  * Zigbee2MQTT's `last_seen` is when the device was last heard, not when the message was sent. A timeout of occupancy, the
  * reset of an action and the effect of a command all repeat it, and so they need a later time.
+ *
+ * `timeOf` gives each message a time from what this node remembers. If another node may have stored a message with the
+ * same `last_seen`, that time is provisional, and `settle` checks it against the stored rows before the write.
  */
-import {
-  asRingtideError,
-  assert,
-  ByteCache,
-  crc32c,
-  forEachConcurrently,
-  isTransient,
-  type Precision,
-  TICKS_PER_MS,
-} from "@ringtide/common";
-import { timeAt, valueAt } from "@ringtide/tsfile";
-import type { Layout } from "../rows/parsed-rows.ts";
+import { ByteCache, crc32c, forEachConcurrently, type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { later } from "@ringtide/engine";
 import type { Gathering, Placement, Reading, StaleRows, StoredRow } from "./gathering.ts";
+import { isRepeatedBy, storedSince } from "./stored-messages.ts";
 import type { ReadingNode } from "./text-series.ts";
 
 const CACHE_BYTES = 16 * 1024 * 1024;
 const ENTRY_BYTES = 128;
 /** A message that is this much later than the previous one of its path may repeat a time that another node has stored. */
 const LATE_MS = 1000;
-/** The stored rows among which a message is searched. */
-const SEARCHED_ROWS = 16;
 const CONCURRENT_READS = 8;
 
 /** The latest `last_seen` of a path, and its latest message. Times are ticks. */
@@ -57,32 +49,19 @@ export class LastSeen {
   /** Returns the time for a row. With a placement, add its rows to the gathering's `stale`, so that `settle` checks them. */
   timeOf(stated: bigint, path: string, reading: Reading): { readonly time: bigint; readonly placement?: Placement } {
     reading.checksum ??= crc32c(reading.payload);
-    const { checksum, state } = reading;
-    const key = `${stated} ${checksum} ${path}`;
+    const { checksum } = reading;
+    const key = keyOf(stated, checksum, path);
     const earlier = reading.isResent ? this.#given.get(key) : undefined;
     if (earlier !== undefined) return { time: earlier };
-    const now = BigInt(reading.nowMs) * this.#ticksPerMs;
+    const now = this.#arrivalOf(reading);
     let latest = this.#latest.get(path);
     const previous = latest?.unsettled;
     let isLate = reading.isResent && latest?.isShared === true;
     if (latest?.stated !== stated) {
       isLate = now - stated > (latest?.delay ?? 0n) + BigInt(LATE_MS) * this.#ticksPerMs;
-      // The previous message was delayed, and so got too late a time. The order matters more.
-      const given = latest !== undefined && stated > latest.stated ? later(stated, latest.given + 1n) : stated;
-      const isLive = reading.isBacklog !== true && !reading.isResent;
-      latest = {
-        stated,
-        delay: now - stated,
-        lag: isLive ? now - stated : (latest?.lag ?? 0n),
-        given,
-        checksum,
-        isShared: false,
-        unsettled: undefined,
-      };
+      latest = this.#firstWith(stated, checksum, reading, latest);
       this.#latest.put(path, latest, ENTRY_BYTES);
-      const clock = this.#clocks.get(state.parent);
-      if (!reading.isResent && stated <= now && stated > (clock ?? 0n))
-        this.#clocks.put(state.parent, stated, ENTRY_BYTES);
+      this.#advanceClock(stated, reading);
     } else if (latest.checksum !== checksum) {
       latest.given = later(latest.given + 1n, this.#estimate(now - latest.lag, reading));
       latest.checksum = checksum;
@@ -94,6 +73,26 @@ export class LastSeen {
     }
     latest.unsettled = { stated, checksum, isLate, previous, time: latest.given, stored: undefined };
     return { time: latest.given, placement: latest.unsettled };
+  }
+
+  #arrivalOf({ nowMs }: Reading): bigint {
+    return BigInt(nowMs) * this.#ticksPerMs;
+  }
+
+  /** Returns the state of a path after its first message with a new `last_seen`. */
+  #firstWith(stated: bigint, checksum: number, reading: Reading, before: Latest | undefined): Latest {
+    const delay = this.#arrivalOf(reading) - stated;
+    const isLive = reading.isBacklog !== true && !reading.isResent;
+    // The previous message was delayed, and so got too late a time. The order matters more.
+    const given = before !== undefined && stated > before.stated ? later(stated, before.given + 1n) : stated;
+    const lag = isLive ? delay : (before?.lag ?? 0n);
+    return { stated, delay, lag, given, checksum, isShared: false, unsettled: undefined };
+  }
+
+  #advanceClock(stated: bigint, reading: Reading): void {
+    if (reading.isResent || stated > this.#arrivalOf(reading)) return;
+    const { parent } = reading.state;
+    if (stated > (this.#clocks.get(parent) ?? 0n)) this.#clocks.put(parent, stated, ENTRY_BYTES);
   }
 
   /** The arrival of a message from a backlog says nothing, but the messages of other devices do. */
@@ -110,19 +109,9 @@ export class LastSeen {
     const byPath = Map.groupBy(into.stale, ({ path }) => path);
     await forEachConcurrently(byPath.values(), CONCURRENT_READS, async (messages) => {
       for (const stale of messages)
-        if (stale.placement.stored === undefined) this.#place(stale, await this.#storedFor(stale));
+        if (stale.placement.stored === undefined) this.#place(stale, await storedSince(this.#node, stale));
     });
     into.stale.length = 0;
-  }
-
-  /** Returns the rows from the message's `last_seen` on if an earlier message is stored at that time, and otherwise none. */
-  async #storedFor(stale: StaleRows): Promise<readonly StoredRow[]> {
-    const { stated, isLate, previous } = stale.placement;
-    if (!isLate && previous?.stored !== undefined) return previous.stated === stated ? previous.stored : [];
-    const stored = await this.#storedFrom(stale, `LIMIT ${SEARCHED_ROWS}`);
-    if (stored[0]?.time !== stated) return [];
-    if (stored.length < SEARCHED_ROWS) return stored;
-    return [...stored, ...(await this.#storedFrom(stale, "ORDER BY TIME DESC LIMIT 1"))];
   }
 
   #place(stale: StaleRows, stored: readonly StoredRow[]): void {
@@ -137,7 +126,7 @@ export class LastSeen {
     placement.time = time;
     placement.stored = stored;
     placement.previous = undefined;
-    this.#given.put(`${stated} ${checksum} ${path}`, time, ENTRY_BYTES);
+    this.#given.put(keyOf(stated, checksum, path), time, ENTRY_BYTES);
     const latest = this.#latest.get(path);
     if (latest?.unsettled === placement) latest.unsettled = undefined;
     if (latest?.stated !== stated) return;
@@ -154,48 +143,17 @@ export class LastSeen {
     const { batch } = reading.into;
     const own = batch.devices.indexOf(path, fromRow);
     if (stored.length === 0 || own < 0 || own >= toRow) return undefined;
-    const start = batch.starts[own] as number;
-    const isRepeatedBy = ({ values }: StoredRow): boolean =>
-      (batch.layouts[own] as Layout).measurements.every(
-        (name, i) =>
-          String(values.get(`${path}.${name}`) ?? batch.valueAt(start + i)) === String(batch.valueAt(start + i)),
-      );
     const newest = stored.at(-1) as StoredRow;
     // ON, OFF, ON are three readings, so only a message that is sent again can repeat another row than the newest.
-    const repeated = (reading.isResent ? stored : [newest]).find((row) => row.time >= from && isRepeatedBy(row));
+    const candidates = reading.isResent ? stored : [newest];
+    const repeated = candidates.find((row) => row.time >= from && isRepeatedBy(row, stale, own));
     if (repeated !== undefined) return repeated.time;
     if (placement.time === placement.stated)
       reading.into.adjusted("timeShifted", 1, `${path}: last_seen has not changed`, undefined, batch.origins[own]);
-    return later(later(newest.time + 1n, from), this.#estimate(BigInt(reading.nowMs) * this.#ticksPerMs, reading));
-  }
-
-  async #storedFrom({ path, placement: { stated } }: StaleRows, clauses: string): Promise<readonly StoredRow[]> {
-    const { sessions } = this.#node;
-    const rows: StoredRow[] = [];
-    try {
-      const result = await sessions.execute(sessions.ownSession(), {
-        sql: `SELECT * FROM ${path} WHERE time >= ${stated} ${clauses}`,
-        statementId: 1,
-        numbering: undefined,
-        timeoutMs: 0,
-        consistency: "strong",
-        signal: new AbortController().signal,
-      });
-      assert(result.kind === "rows", "a query has rows");
-      const names = result.rows.columns.map(({ name }) => name);
-      for await (const { rows: count, times, columns } of result.rows.batches)
-        for (let row = 0; times !== undefined && row < count; row++) {
-          const values = new Map(columns.map((column, i) => [names[i], valueAt(column, row)]));
-          rows.push({ time: timeAt(times, row), values });
-        }
-    } catch (error) {
-      // After a lasting error, the sender would repeat the message forever. It keeps the time that it states.
-      if (isTransient(asRingtideError(error))) throw error;
-    }
-    return rows;
+    return later(later(newest.time + 1n, from), this.#estimate(this.#arrivalOf(reading), reading));
   }
 }
 
-function later(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
+function keyOf(stated: bigint, checksum: number, path: string): string {
+  return `${stated} ${checksum} ${path}`;
 }
