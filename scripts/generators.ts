@@ -13,7 +13,8 @@ function byTests(files: readonly string[], variable = "UPDATE_GENERATED"): Omit<
 
 /** The generators in run order. Code comes first, because the later generators load it. */
 export const GENERATE: Script<Generator> = {
-  usage: "Usage: npm run generate -- [NAME...]\n\nRewrites generated files. Without a name, runs all but the last two.",
+  usage:
+    "Usage: npm run generate -- [NAME...]\n\nRewrites generated files. Without a name, runs all but the last three.",
   programs: {
     proto: {
       file: "packages/proto/scripts/generate.ts",
@@ -70,6 +71,11 @@ export const GENERATE: Script<Generator> = {
     scenarios: {
       ...byTests(["packages/raft/test/scenarios.test.ts"], "UPDATE_SCENARIOS"),
       description: "records the expected output in packages/raft/testdata; review the diff",
+      onlyWhenNamed: true,
+    },
+    screenshots: {
+      file: "scripts/screenshots.ts",
+      description: "docs/images, from the console; starts nodes and Chromium",
       onlyWhenNamed: true,
     },
     "request-files": {
