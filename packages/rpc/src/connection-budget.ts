@@ -178,7 +178,10 @@ export class PeerBudget {
     for (const [oldestKey, oldest] of this.#unplaced) {
       if (this.#unplaced.size <= limit) break;
       this.#unplaced.delete(oldestKey);
-      oldest.reports.aboveLimit(remoteOf(oldest.socket), "this internal port needs its place for other nodes");
+      oldest.reports.aboveLimit(
+        remoteOf(oldest.socket),
+        "this internal port has too many connections, and keeps room for other nodes",
+      );
       oldest.socket.destroy();
     }
   }

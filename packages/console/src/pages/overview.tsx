@@ -56,7 +56,10 @@ export function OverviewPage(): JSX.Element {
 function Sites({ sites }: { readonly sites: readonly SiteReport[] }): JSX.Element {
   const survivesAny = sites.every(({ wouldStop }) => wouldStop.length === 0);
   return (
-    <Card title="Sites" aside={survivesAny ? "Writes survive the loss of any one site" : "The loss of a site can stop writes"}>
+    <Card
+      title="Sites"
+      aside={survivesAny ? "Writes survive the loss of any one site" : "The loss of a site can stop writes"}
+    >
       {sites.map(({ site, nodes, wouldStop }) => (
         <p key={site}>
           <strong>{site}</strong> ({nodesText(nodes)}): {lossText(wouldStop)}

@@ -84,9 +84,10 @@ function closingAdvice(evidence: Evidence): string {
     ...(holding.length > 0 && step === undefined ? [`remove hold_upgrade_at on ${nodesText(holding)}`] : []),
     ...(down.length > 0 ? [`start or remove ${nodesText(down)}`] : []),
   ];
-  if (actions.length > 0) return `${actions.join(", and ")}. The cluster then closes by itself (docs/security.md)`;
-  const waiting = waitingFor.length === 0 ? "" : `, and waits for ${nodesText(waitingFor.map(({ node }) => node))}`;
-  return `the cluster is closing by itself${waiting}. This normally takes seconds`;
+  if (actions.length > 0)
+    return `${actions.join(", and ")}. The nodes then switch to the cluster secret automatically (CHANGELOG.md)`;
+  const waiting = waitingFor.length === 0 ? "" : `, and wait for ${nodesText(waitingFor.map(({ node }) => node))}`;
+  return `the nodes are switching to the cluster secret${waiting}. This normally takes seconds`;
 }
 
 function delayedRotation(evidence: Evidence): readonly Problem[] {
