@@ -1,4 +1,4 @@
-import { type Address, hasCode, RingtideError, sleep } from "@ringtide/common";
+import { type Address, hasCode, isNodeAway, RingtideError, sleep } from "@ringtide/common";
 import { holdingClock } from "@ringtide/common/node";
 import type { NamedNode, RemovalReport } from "@ringtide/proto";
 import { type AskOptions, fetchRing, operate } from "./admin.ts";
@@ -91,7 +91,7 @@ async function look(
       await onLook(at);
       return "there";
     } catch (error) {
-      if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN")) throw error;
+      if (!isNodeAway(error)) throw error;
     }
   }
   return "silence";

@@ -417,6 +417,16 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error i
   return error instanceof RingtideError && codes.includes(error.code);
 }
 
+/** Whether a call failed because its node is down or stopping. */
+export function isNodeDown(error: unknown): boolean {
+  return hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "SHUTTING_DOWN");
+}
+
+/** Whether a call failed because its node is down, stopping or starting. */
+export function isNodeAway(error: unknown): boolean {
+  return isNodeDown(error) || hasCode(error, "NOT_FORMED");
+}
+
 /** Converts anything that was thrown to a RingtideError. Other errors become INTERNAL. */
 export function asRingtideError(error: unknown): RingtideError {
   if (error instanceof RingtideError) return error;

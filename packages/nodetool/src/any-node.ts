@@ -6,16 +6,11 @@ import {
   type OperatorResponse,
   operate,
 } from "@ringtide/client";
-import { type Address, hasCode, RingtideError } from "@ringtide/common";
+import { type Address, isNodeAway, RingtideError } from "@ringtide/common";
 import type { Call } from "./command.ts";
 
 const AGAIN_MS = 500;
 const SILENCE_MS = 60_000;
-
-/** Whether the error means that the node is down, starting or stopping. */
-export function isSilence(error: unknown): boolean {
-  return hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN");
-}
 
 /** Polls work that survives the loss of any node. Tries the node named on the command line first, then the others. */
 export class AnyNode {
@@ -43,7 +38,7 @@ export class AnyNode {
           this.#addresses = [at, ...this.#addresses.filter((one) => one !== at)];
           return answer;
         } catch (error) {
-          if (!isSilence(error)) throw error;
+          if (!isNodeAway(error)) throw error;
         }
     throw new RingtideError("NET_UNREACHABLE", "no node is responding");
   }

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type DiskMoveOrder, fetchRing, type NodeDisks, operate } from "@ringtide/client";
-import { type Address, asRingtideError, bytesText, RingtideError } from "@ringtide/common";
-import { isSilence } from "./any-node.ts";
+import { type Address, asRingtideError, bytesText, isNodeAway, RingtideError } from "@ringtide/common";
 import type { Answer, Call, Command } from "./command.ts";
 import { numberIn, textIn } from "./values.ts";
 
@@ -22,7 +21,7 @@ export const moveDisk: Command = {
       if (args["wait"] === false) return answer(order, "moving", "moving: to follow the move, run nodetool disks");
       return await untilMoved(atNode, order);
     } catch (error) {
-      if (!isSilence(error)) throw error;
+      if (!isNodeAway(error)) throw error;
       // With another code, the tool would repeat the command through the next node, in vain.
       throw new RingtideError(
         "OUTCOME_UNKNOWN",

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { printableLines } from "@ringtide/common";
+import { isNodeAway, printableLines } from "@ringtide/common";
 import {
   askInTurn,
   CREDENTIAL_FLAGS,
@@ -13,7 +13,6 @@ import {
 } from "@ringtide/common/node";
 import { commandLine, isClosedPipe, runProgram, sayLines, withHelpLast } from "@ringtide/program";
 import type { Options } from "yargs";
-import { isSilence } from "./any-node.ts";
 import type { Arguments, Call, Command } from "./command.ts";
 
 /** A program whose commands call a node: nodetool or synctool-helper.sh. */
@@ -86,7 +85,7 @@ async function run(tool: Tool, argv: readonly string[]): Promise<void> {
   };
   const answer = await askInTurn(nodes, call.note, (address) => command.run({ ...call, address })).catch(
     (error: unknown) => {
-      if (command.tellsOfDamage === true && isSilence(error)) process.exitCode = 2;
+      if (command.tellsOfDamage === true && isNodeAway(error)) process.exitCode = 2;
       throw explainRefusal(error, credentials);
     },
   );

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { addressText, fetchRing, operate, type PendingReport } from "@ringtide/client";
-import { type Address, asRingtideError, Deadline, durationText } from "@ringtide/common";
+import { type Address, asRingtideError, Deadline, durationText, isNodeAway } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
-import { isSilence } from "./any-node.ts";
 import type { Answer, Call, Command } from "./command.ts";
 import { noticeLines, toleranceLines, wrapped } from "./text.ts";
 import { durationMsIn } from "./values.ts";
@@ -77,7 +76,7 @@ class Poller {
       try {
         return await this.#ask(address);
       } catch (error) {
-        if (!isSilence(error)) throw error;
+        if (!isNodeAway(error)) throw error;
         failures.push(`no status from ${addressText(address)}: ${asRingtideError(error).message}`);
         if (this.#deadline.isOver) break;
       }

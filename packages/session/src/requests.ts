@@ -49,7 +49,7 @@ export interface StatementRequest {
   readonly mixesDevices?: boolean;
   /** See `QueryOptions`. */
   readonly takesSets?: boolean;
-  /** Hints are optional, because they may vary, and the client of 0.4.0 needs a repeated query to have the same notes. */
+  /** Hints are optional, because they may vary, and a client may need a repeated query to have the same notes. */
   readonly takesHints?: boolean;
   /** Set if a person reads the outcome. A deletion then counts its points first. */
   readonly takesSummary?: boolean;

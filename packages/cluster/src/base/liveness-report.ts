@@ -1,7 +1,7 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { GroupPort } from "./group-port.ts";
-import type { ClusterVersion } from "./version.ts";
+import { type ClusterVersion, MIN_CLUSTER_VERSION } from "./version.ts";
 
 /** The liveness report in a heartbeat: the state of the sender's disks and event loop, and its versions. */
 export interface LivenessReport {
@@ -73,3 +73,8 @@ export interface SpeedReport extends Latencies {
  * write failed for lack of space.
  */
 export type DiskLevel = 0 | 1 | 2;
+
+/** Whether a member runs the oldest supported release, which would serve a still older member. False for a silent one. */
+export function runsOldestRelease(report: LivenessReport | undefined): boolean {
+  return report?.clusterVersion === MIN_CLUSTER_VERSION;
+}

@@ -101,7 +101,7 @@ export class SharedEntries {
   sendSoon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#parts.turns.addProposer(() => this.#sendAll());
+    this.#parts.turns.setProposer(() => this.#sendAll());
   }
 
   #sendAll(): void {

@@ -1,5 +1,5 @@
 import { pathWeight } from "@ringtide/common";
-import type { DeviceSpan } from "@ringtide/engine";
+import { type DeviceSpan, later } from "@ringtide/engine";
 import { MAX_TIME } from "@ringtide/tsfile";
 
 /** A range [next, end) in which a device has no rows, not even rows that are still on their way to the log. */
@@ -97,8 +97,4 @@ export class FreeTimes {
   clear(): void {
     this.#ranges.clear();
   }
-}
-
-function later(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
 }

@@ -1,6 +1,6 @@
 /* Keeps nodes of releases before `MIN_CLUSTER_VERSION` out of the cluster. */
 
-import { type Connection, hasCode, RingtideError, VERSION } from "@ringtide/common";
+import { type Connection, hasCode, isNodeDown, RingtideError, VERSION } from "@ringtide/common";
 import { encodeMessage, Nothing, OLDEST_NODE_RELEASE } from "@ringtide/proto";
 import { addressText, type NodeAddresses } from "../base/members.ts";
 
@@ -22,6 +22,6 @@ export async function requireSupportedRelease(connection: Connection, address: N
     await connection.unary("Echo", encodeMessage(Nothing, {}), { timeoutMs: ECHO_TIMEOUT_MS });
   } catch (error) {
     if (hasCode(error, "UNSUPPORTED")) throw olderReleaseError(`the node at ${addressText(address)}`);
-    if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "SHUTTING_DOWN")) throw error;
+    if (!isNodeDown(error)) throw error;
   }
 }

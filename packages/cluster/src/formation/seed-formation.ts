@@ -2,7 +2,7 @@ import {
   asRingtideError,
   type Clock,
   type Connection,
-  hasCode,
+  isNodeDown,
   type Logger,
   type Net,
   type Precision,
@@ -116,7 +116,7 @@ async function meetAll(
       if (options.signal.aborted) throw options.signal.reason;
       const problem = keyProblemOf(error);
       if (problem !== undefined) throw seedRefusal(addressText(seed), problem);
-      if (hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "SHUTTING_DOWN")) return;
+      if (isNodeDown(error)) return;
       throw error;
     }
   });

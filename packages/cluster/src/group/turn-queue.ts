@@ -1,4 +1,4 @@
-import type { Clock } from "@ringtide/common";
+import { assert, type Clock } from "@ringtide/common";
 
 /**
  * Defers the work of a node's groups to the end of the current event loop iteration, so that all their messages to one
@@ -6,7 +6,7 @@ import type { Clock } from "@ringtide/common";
  */
 export class TurnQueue {
   readonly #clock: Clock;
-  readonly #proposers: (() => void)[] = [];
+  #proposer: (() => void) | undefined;
   #due: (() => void)[] = [];
   #isScheduled = false;
 
@@ -21,8 +21,9 @@ export class TurnQueue {
   }
 
   /** Like `add`, but runs before the groups' work, so that what it proposes needs no further iteration. */
-  addProposer(run: () => void): void {
-    this.#proposers.push(run);
+  setProposer(run: () => void): void {
+    assert(this.#proposer === undefined, "one proposer waits at a time");
+    this.#proposer = run;
     this.#schedule();
   }
 
@@ -33,7 +34,11 @@ export class TurnQueue {
   }
 
   #run(): void {
-    for (let propose = this.#proposers.pop(); propose !== undefined; propose = this.#proposers.pop()) propose();
+    while (this.#proposer !== undefined) {
+      const propose = this.#proposer;
+      this.#proposer = undefined;
+      propose();
+    }
     const due = this.#due;
     this.#due = [];
     this.#isScheduled = false;

@@ -75,7 +75,7 @@ export class Links {
     return sinceMs === undefined ? 0 : this.#nowMs - sinceMs;
   }
 
-  /** Records a heartbeat. Nodes before cluster version 5 send no report. */
+  /** Records a heartbeat. */
   heard(peer: NodeId, port: GroupPort, report: LinkReport | undefined, sparseIntervalMs: number): void {
     const arrivedOn = this.#linkTo(peer, port);
     arrivedOn.heardAtMs = this.#nowMs;

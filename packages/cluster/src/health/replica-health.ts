@@ -46,7 +46,7 @@ export class ReplicaHealth {
     );
   }
 
-  /** The sum of a replica's known unfit reasons, or 0 if it is fit. Nodes before cluster version 3 report none. */
+  /** The sum of a replica's known unfit reasons, or 0 if it is fit. */
   unfitReasonsOf(node: NodeId, group: GroupNumber): number {
     const unfitReasons = node === this.#self ? this.#own : this.#peers.livenessOf(node)?.unfitReasons;
     return unfitReasons?.get(group) ?? 0;

@@ -29,10 +29,7 @@ interface TimeFileParts {
   readonly expiryIntervalMs: number;
 }
 
-/**
- * Keeps the trusted time across starts. Releases up to 0.5.0 ignore the file, so it is also written while an upgrade is
- * held.
- */
+/** Keeps the trusted time across starts. */
 export class TimeFile {
   readonly #parts: TimeFileParts;
   readonly #path: string;

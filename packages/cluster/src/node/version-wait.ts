@@ -5,6 +5,7 @@
 
 import { asRingtideError, Deadline, type NodeId, RingtideError, sleep, unlessAborted, VERSION } from "@ringtide/common";
 import { OLDEST_NODE_RELEASE } from "@ringtide/proto";
+import { runsOldestRelease } from "../base/liveness-report.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { MIN_CLUSTER_VERSION } from "../base/version.ts";
 import type { IdentityFile } from "../formation/identity.ts";
@@ -85,7 +86,7 @@ function reasonOfWait({ members, self, peers }: RunningCluster): string {
   const silent = others.filter((id) => peers.livenessOf(id) === undefined);
   const start = `it serves no clients until the cluster has the formats of ${OLDEST_NODE_RELEASE} or later`;
   if (silent.length === 0) return `${start}, which the leader of the meta group has to confirm`;
-  const waitsForAll = others.some((id) => peers.livenessOf(id)?.clusterVersion === MIN_CLUSTER_VERSION);
+  const waitsForAll = others.some((id) => runsOldestRelease(peers.livenessOf(id)));
   const advice = waitsForAll
     ? `Nodes of ${OLDEST_NODE_RELEASE} wait for all members: start or remove the missing ones, or upgrade the others to ${VERSION}`
     : `Start a majority of the nodes. If that is lost for good, run nodetool force-quorum with release ${OLDEST_NODE_RELEASE} first`;

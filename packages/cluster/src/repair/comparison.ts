@@ -3,10 +3,10 @@ import {
   type Clock,
   type Connection,
   Deadline,
-  type ErrorCode,
   type GroupNumber,
   groupName,
   hasCode,
+  isNodeAway,
   type Logger,
   type NodeId,
   sleep,
@@ -51,8 +51,6 @@ interface ComparisonParts {
   readonly logger: Logger;
 }
 
-/** Errors of a node that is down or starting, which are not logged. */
-const AWAY: readonly ErrorCode[] = ["NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"];
 /** A replica may have to finish compactions first. */
 const ANSWER_MS = 60_000;
 const LOOK_MS = 100;
@@ -135,7 +133,7 @@ export class Comparison {
       );
     } catch (error) {
       const { code, message } = asRingtideError(error);
-      if (!AWAY.includes(code))
+      if (!isNodeAway(error))
         this.#parts.logger.warn("failed to get the content digests of a member", { node, code, reason: message });
       return {};
     }

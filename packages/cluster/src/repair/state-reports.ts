@@ -1,9 +1,9 @@
 import {
   asRingtideError,
   type GroupNumber,
-  hasCode,
   hexBytes,
   hexText,
+  isNodeAway,
   type Logger,
   type NodeId,
   RingtideError,
@@ -81,7 +81,7 @@ export class StateReports {
         })),
       };
     } catch (error) {
-      if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
+      if (!isNodeAway(error))
         logger.warn("failed to get the state digests of a member", { node, reason: asRingtideError(error).message });
       return undefined;
     }

@@ -1,5 +1,5 @@
 import type { NodeId } from "@ringtide/common";
-import type { LivenessReport } from "../base/liveness-report.ts";
+import { type LivenessReport, runsOldestRelease } from "../base/liveness-report.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { MIN_CLUSTER_VERSION, MIN_ENCODER_VERSION } from "../base/version.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -37,9 +37,9 @@ const MINIMUM: Versions = { encoderVersion: MIN_ENCODER_VERSION, clusterVersion:
 export function versionTasks(parts: VersionParts): readonly PeriodicTask[] {
   const { state, clock, livenessOf } = parts;
   const heardByMs = clock.monotonicMs() + HEARD_WITHIN_MS;
-  const servesOlder = (member: NodeId): boolean => livenessOf(member)?.clusterVersion === MIN_CLUSTER_VERSION;
+
   const assumesMinimum = (): boolean =>
-    clock.monotonicMs() >= heardByMs && !state.members.some(({ id }) => servesOlder(id));
+    clock.monotonicMs() >= heardByMs && !state.members.some(({ id }) => runsOldestRelease(livenessOf(id)));
   const versionsOf = (member: NodeId): Versions | undefined =>
     livenessOf(member) ?? (assumesMinimum() ? MINIMUM : undefined);
   return [

@@ -1,4 +1,4 @@
-import { asRingtideError, hasCode, type Logger, type NodeId } from "@ringtide/common";
+import { asRingtideError, isNodeAway, type Logger, type NodeId } from "@ringtide/common";
 import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto";
 import type { NodeStatus } from "../base/status.ts";
 import type { Transport } from "./transport.ts";
@@ -13,7 +13,7 @@ export async function askStatus(transport: Transport, node: NodeId, logger: Logg
       .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
     return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
   } catch (error) {
-    if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
+    if (!isNodeAway(error))
       logger.warn("failed to get the status of a member", { node, reason: asRingtideError(error).message });
     return undefined;
   }

@@ -14,8 +14,8 @@ export function byCodePoints(a: string, b: string): number {
 }
 
 /**
- * Given the first and last device in either order, returns bounds that hold in both. A 0.3.0 SyncTool may still take
- * over, and would duplicate a changed row if its device seemed to be outside the bounds.
+ * Given the first and last device in either order, returns bounds that hold in both. The files of release 0.3.0 are
+ * in the other order, and a changed row would be duplicated if its device seemed to be outside the bounds.
  */
 export function boundsOf(first: string, last: string): readonly [lower: string, upper: string] {
   const [lower, prefix] = [first.replace(FROM_HIGH_CHARACTER, ""), last.replace(FROM_HIGH_CHARACTER, "")];

@@ -1,12 +1,13 @@
 import { type Disk, type DiskFile, type Precision, type Random, randomId } from "@ringtide/common";
 import type { AddedFile } from "@ringtide/delta";
+import { earlier, later } from "@ringtide/engine";
 import type { ObjectStore } from "@ringtide/object-store";
 import { RowWriter, type Values } from "@ringtide/parquet";
 import { readAt } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
 import { type FileSpan, statsOf } from "./file-stats.ts";
 import type { Rows } from "./rows.ts";
-import { earlier, later, microsOf } from "./times.ts";
+import { microsOf } from "./times.ts";
 
 export interface FileWriterOptions {
   readonly disk: Disk;

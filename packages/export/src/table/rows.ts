@@ -1,7 +1,7 @@
 import { firstWhere } from "@ringtide/common";
+import { earlier } from "@ringtide/engine";
 import type { Values } from "@ringtide/parquet";
 import type { Value } from "@ringtide/tsfile";
-import { earlier } from "./times.ts";
 
 /** Rows of one device, sorted by time. */
 export interface Rows {

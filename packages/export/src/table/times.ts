@@ -66,13 +66,3 @@ export function monthNamed(name: string, precision: Precision): Month | undefine
   const ms = /^\d{4}-\d\d$/.test(name) ? Date.parse(`${name}-01T00:00:00Z`) : Number.NaN;
   return Number.isNaN(ms) ? undefined : monthOf(BigInt(ms) * TICKS_IN_MS[precision], precision);
 }
-
-export function earlier(a: bigint, b: bigint): bigint {
-  if (a < b) return a;
-  return b;
-}
-
-export function later(a: bigint, b: bigint): bigint {
-  if (a > b) return a;
-  return b;
-}

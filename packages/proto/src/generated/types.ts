@@ -457,7 +457,7 @@ export interface BeatBatch {
   readonly sparseIntervalMs: number;
   /** The cluster version at which the sender holds an upgrade, or 0. */
   readonly heldVersion: number;
-  /** The sender's trusted time, in ms since 1970, or 0 if it has none. Releases up to 0.5.0 ignore it. */
+  /** The sender's trusted time, in ms since 1970, or 0 if it has none. */
   readonly trustedMs: number;
   /** An operator has confirmed that time at the sender. */
   readonly isTimeConfirmed: boolean;
