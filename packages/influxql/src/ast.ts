@@ -227,3 +227,10 @@ export type Statement =
   | { readonly kind: "killQuery"; readonly id: number; readonly place: Place }
   /** A statement of InfluxQL that Ringtide does not run. The message names it, and says what to use instead. */
   | { readonly kind: "refused"; readonly message: string; readonly place: Place };
+
+/** Returns an expression and all those within it, each before its operands. */
+export function subexpressionsOf(expression: Expression): readonly Expression[] {
+  if (expression.kind === "binary")
+    return [expression, ...subexpressionsOf(expression.left), ...subexpressionsOf(expression.right)];
+  return expression.kind === "call" ? [expression, ...expression.inputs.flatMap(subexpressionsOf)] : [expression];
+}

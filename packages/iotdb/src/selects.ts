@@ -4,16 +4,15 @@ import {
   type Comparison,
   callOf,
   type Expression,
+  NOWHERE,
   type SelectItem,
   type SelectStatement,
 } from "@ringtide/sql";
 
 /** Builds SELECT statements for the calls that name series without SQL. Paths are in Ringtide's spelling. */
 
-const PLACE = { offset: 0, length: 0 };
-
 function seriesOf(path: string): Expression {
-  return { kind: "series", path: { text: path, place: PLACE } };
+  return { kind: "series", path: { text: path, place: NOWHERE } };
 }
 
 export function timeLimit(comparison: Comparison, value: bigint): Expression {
@@ -49,7 +48,7 @@ export function selectOf(
   if (from !== undefined) limits.push(timeLimit(">=", from));
   if (to !== undefined) limits.push(timeLimit("<", to));
   return {
-    ...({ kind: "select", last: false, items, from: [{ text: "root", place: PLACE }] } as const),
+    ...({ kind: "select", last: false, items, from: [{ text: "root", place: NOWHERE }] } as const),
     where: limits.length < 2 ? limits[0] : callOf("and", limits),
     ...{ groupBy: undefined, groupByLevels: undefined, fill: [], alignByDevice: false },
     ...{ descending: false, limit: undefined, offset: 0 },

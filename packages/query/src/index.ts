@@ -47,7 +47,7 @@ export {
 } from "./note.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export { Margin } from "./operators/meters/margin.ts";
-export type { PartitionedBatch } from "./partitions.ts";
+export { type PartitionedBatch, partitioned } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { possibleTimeRanges, timeRangesOf } from "./plan/time-ranges.ts";

@@ -1,14 +1,6 @@
 import { endOf1970, hasCode, hasWildcard, type Precision, RingtideError, splitPath, ticksOf } from "@ringtide/common";
 import { earlier, later, possibleTimeRanges, type TimeRange } from "@ringtide/query";
-import {
-  type DeleteDataStatement,
-  fixTime,
-  levelsOf,
-  type ParsedStatement,
-  parse,
-  type SelectStatement,
-  type Statement,
-} from "@ringtide/sql";
+import { type DeleteDataStatement, fixTime, levelsOf, type ParsedStatement, parse, type SelectStatement, type Statement, NOWHERE } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { View } from "./access/view.ts";
 import { existingSeries, rowsFound, type SearchOptions } from "./templates/search.ts";
@@ -83,7 +75,7 @@ async function requireNoPoint(
   const last = parse(sql, { precision, zone: "UTC" }) as SelectStatement;
   const items = last.items.flatMap((item) =>
     queried.map((pattern) => {
-      const path = { text: pattern.slice("root.".length), place: { offset: 0, length: 0 } };
+      const path = { text: pattern.slice("root.".length), place: NOWHERE };
       return { ...item, expression: { kind: "series", path } as const };
     }),
   );

@@ -1,7 +1,14 @@
 import { assert, crc32c, type Precision, splitSeries, utf8Bytes } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
-import { callOf, type FunctionName, type SelectItem, type SelectStatement, type Statement } from "@ringtide/sql";
+import {
+  callOf,
+  type FunctionName,
+  NOWHERE,
+  type SelectItem,
+  type SelectStatement,
+  type Statement,
+} from "@ringtide/sql";
 import { type ColumnBatch, isPresent, MIN_TIME, timeAt, type Value, valueAt } from "@ringtide/tsfile";
 
 /** The aggregates of one series for one day, used to compare two clusters. */
@@ -43,7 +50,6 @@ const MAX_DAYS = 1000n;
 const MAX_TEXT_BYTES = 64;
 const NUMBERS: ReadonlySet<string> = new Set(["INT32", "INT64", "FLOAT", "DOUBLE"]);
 const OF_NUMBERS = ["sum", "min_value", "max_value"] as const;
-const NOWHERE = { offset: 0, length: 0 };
 
 /** Yields the aggregates of all series at or below a path, device by device, for each day that has points. */
 export async function* daySums(path: string, options: SumsOptions): AsyncGenerator<DaySum> {

@@ -5,7 +5,16 @@ import { ANY_SITE, assert, type Clock, Pacer, RingtideError } from "@ringtide/co
 import { later } from "@ringtide/query";
 import type { TranslatedQuery, TranslatedRun, Translator } from "@ringtide/session";
 import type { SelectIntoStatement } from "@ringtide/sql";
-import type { Call, Expression, MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
+import {
+  type Call,
+  type Expression,
+  type MeasurementSource,
+  type Select,
+  type SelectInto,
+  type StatementOf,
+  subexpressionsOf,
+  type Target,
+} from "../ast.ts";
 import type { Context } from "../context.ts";
 import { NamesCache } from "../names/index.ts";
 import { isTransformation } from "../select/calls.ts";
@@ -84,8 +93,7 @@ function selectsIn(select: Select): readonly Select[] {
 }
 
 function callsIn(expression: Expression): readonly Call[] {
-  if (expression.kind === "binary") return [...callsIn(expression.left), ...callsIn(expression.right)];
-  return expression.kind === "call" ? [expression, ...expression.inputs.flatMap(callsIn)] : [];
+  return subexpressionsOf(expression).filter((one) => one.kind === "call");
 }
 
 /** The query is not checked yet, so a call may have any arguments. */

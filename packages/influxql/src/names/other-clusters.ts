@@ -1,12 +1,12 @@
 /* Marks what a measurement has from other clusters, as far as that can make an answer wrong. See `select/ambiguity.ts`. */
 
 import { isPrefixPath, pathAtSource, policyOfPath, type SourceTree, siteOf } from "@ringtide/common";
+import { NOWHERE } from "@ringtide/sql";
 import type { Measurement } from "../context.ts";
 import type { PolicyScope } from "./databases.ts";
 import type { Query } from "./summary.ts";
 
 const BELOW = ".**";
-const NOWHERE = { offset: 0, length: 0 };
 
 /** Sets `undecided` and `mergedTrees`. */
 export async function withOtherClusters(

@@ -7,7 +7,7 @@ import {
   type Route,
   SnappyBody,
 } from "@ringtide/http";
-import type { PartitionedBatch } from "@ringtide/query";
+import { partitioned } from "@ringtide/query";
 import type { Caller, EndpointHost } from "@ringtide/session";
 import type { Context } from "../context.ts";
 import { countFailure } from "../http/execution.ts";
@@ -170,8 +170,7 @@ class RemoteRead {
     const tests = await work(testsOf(selector, dotMatchesAll));
     for await (const { metric, select } of metricQueries(selector, tests, context)) {
       series = new MetricSeries(metric, context.precision);
-      for await (const batch of (await context.query(select)).batches)
-        await work(series.add(batch as PartitionedBatch));
+      for await (const batch of (await context.query(select)).batches) await work(series.add(partitioned(batch)));
       await work(response.addAll(series.all));
     }
     series = undefined;

@@ -1,8 +1,8 @@
 /* Translates a selector of Prometheus to one SELECT for each metric. */
 
 import { hasCode, siteOf } from "@ringtide/common";
-import { type PartitionedBatch, valuesOfSet } from "@ringtide/query";
-import { callOf, DEVICE_TAG, PATH_TAG, type SelectStatement } from "@ringtide/sql";
+import { partitioned, valuesOfSet } from "@ringtide/query";
+import { callOf, DEVICE_TAG, NOWHERE, PATH_TAG, type SelectStatement } from "@ringtide/sql";
 import type { Literal, Pattern } from "../ast.ts";
 import type { Context, Measurement } from "../context.ts";
 import { unknownDefault } from "../names/databases.ts";
@@ -16,7 +16,6 @@ import type { Matcher, Selector } from "./read-request.ts";
 
 export const METRIC_LABEL = "__name__";
 const NANOS_PER_MS = 1_000_000n;
-const NOWHERE = { offset: 0, length: 0 };
 
 /** A matcher holds if a text equals or matches one of the alternatives, or, if it is negated, none. */
 interface LabelTest {
@@ -88,7 +87,7 @@ function pathOf(pattern: string): SelectStatement["from"][number] {
 /** Throws if a query of the sites whose default retention policy is unknown has a sample. */
 async function refuseSamples(select: SelectStatement, { query }: Context): Promise<void> {
   for await (const batch of (await query(select)).batches) {
-    const [path = ""] = valuesOfSet((batch as PartitionedBatch).partitions[0] ?? "");
+    const [path = ""] = valuesOfSet(partitioned(batch).partitions[0] ?? "");
     if (batch.rows > 0) throw unknownDefault(siteOf(path)?.path ?? path);
   }
 }

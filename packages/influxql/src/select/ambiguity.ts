@@ -5,10 +5,10 @@
  */
 
 import { isPrefixPath, nodesOf, RingtideError, siteOf } from "@ringtide/common";
-import { type PartitionedBatch, valuesOfSet } from "@ringtide/query";
+import { partitioned, valuesOfSet } from "@ringtide/query";
 import { LEVEL_TAG } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
-import type { Expression, Name } from "../ast.ts";
+import { type Expression, type Name, subexpressionsOf } from "../ast.ts";
 import type { Context, Measurement } from "../context.ts";
 import { unknownDefault } from "../names/databases.ts";
 import { operandsOf } from "./calls.ts";
@@ -84,9 +84,7 @@ function tagColumnsOf({ fields }: Query): readonly string[] {
 }
 
 function namesIn(expression: Expression): readonly Name[] {
-  if (expression.kind === "binary") return [...namesIn(expression.left), ...namesIn(expression.right)];
-  if (expression.kind === "call") return expression.inputs.flatMap(namesIn);
-  return expression.kind === "name" ? [expression] : [];
+  return subexpressionsOf(expression).filter((one) => one.kind === "name");
 }
 
 function allOf([first, ...others]: readonly Expression[]): Expression | undefined {
@@ -151,7 +149,7 @@ async function* counted({ query, name, found }: Read, level: number, context: Co
   const tree = translate(counting, name, context);
   if (tree === undefined) return;
   for await (const batch of (await context.query(tree)).batches) {
-    const { partitions, ends, columns } = batch as PartitionedBatch;
+    const { partitions, ends, columns } = partitioned(batch);
     const counts = columns.map((column) => valuesIn(column));
     for (const [at, set] of partitions.entries()) {
       const row = ends[at - 1] ?? 0;

@@ -81,11 +81,12 @@ function withField(call: Call, name: Name): Call {
 
 /** Returns the name of a field, by which an outer statement refers to it. */
 export function nameOf({ expression, alias }: Field): string {
-  return alias ?? namesIn(expression).join("_");
+  return alias ?? wordsOfName(expression).join("_");
 }
 
-function namesIn(expression: Expression): readonly string[] {
-  if (expression.kind === "binary") return [...namesIn(expression.left), ...namesIn(expression.right)];
+/** A call contributes its own name, and not those of its arguments. */
+function wordsOfName(expression: Expression): readonly string[] {
+  if (expression.kind === "binary") return [...wordsOfName(expression.left), ...wordsOfName(expression.right)];
   return expression.kind === "name" || expression.kind === "call" ? [expression.name] : [];
 }
 

@@ -1,6 +1,6 @@
 /* Names and arithmetic. The types are InfluxQL's; the expressions are those of Ringtide's SQL. */
 
-import { callOf, type FunctionName, type Literal, type Expression as Sql, type TypeName } from "@ringtide/sql";
+import { callOf, type FunctionName, type Literal, NOWHERE, type Expression as Sql, type TypeName } from "@ringtide/sql";
 import type { Binary, Call, Expression, Name } from "../ast.ts";
 import type { Measurement } from "../context.ts";
 import { tagKeyOf } from "../names/index.ts";
@@ -40,7 +40,6 @@ export interface Typed {
 }
 
 export const NULL: Sql = constant({ kind: "null" });
-const NOWHERE = { offset: 0, length: 0 };
 
 export function constant(value: Literal): Sql {
   return { kind: "constant", value };

@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type Call, callOf, type Expression as Sql } from "@ringtide/sql";
-import type { Expression, Show } from "../ast.ts";
+import { type Expression, type Show, subexpressionsOf } from "../ast.ts";
 import type { Context } from "../context.ts";
 import { tagConditionOf } from "../select/condition.ts";
 import { invalid, unsupported } from "../select/errors.ts";
@@ -32,9 +32,7 @@ function withoutFields(where: Expression): Expression {
 }
 
 function hasField(tree: Expression): boolean {
-  if (tree.kind === "binary") return hasField(tree.left) || hasField(tree.right);
-  if (tree.kind === "call") return tree.inputs.some(hasField);
-  return tree.kind === "name" && (tree.cast ?? "tag") !== "tag";
+  return subexpressionsOf(tree).some((one) => one.kind === "name" && (one.cast ?? "tag") !== "tag");
 }
 
 /** SHOW reads no values. Such a comparison would be false, and the result empty without an explanation. */

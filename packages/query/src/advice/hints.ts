@@ -13,6 +13,7 @@ import {
   isGroupKey,
   isTimeName,
   mapSeries,
+  NOWHERE,
   type PathText,
   type SelectStatement,
   seriesIn,
@@ -449,7 +450,7 @@ function replaced(call: Call, name: string): readonly Edit[] {
 }
 
 function pathOf(text: string): PathText {
-  return { text, place: { offset: 0, length: 0 } };
+  return { text, place: NOWHERE };
 }
 
 function seriesNamed(name: string): Expression {

@@ -2,6 +2,7 @@
 
 import { RingtideError, splitSeries } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
+import { NOWHERE } from "@ringtide/sql";
 import { columnAt, commonType, concatBatches, DataType, MAX_TIME, type SeriesType, timeAt } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import { isMeter } from "../held-model.ts";
@@ -89,8 +90,8 @@ export function laterPointsReader(query: QueryRun, readGroups: ReadGroups): Read
 
 function planOfSeries(path: string, range: TimeRange, run: QueryRun): RowsPlan {
   const { device, measurement } = splitSeries(path);
-  const place = { offset: 0, length: 0 };
-  const item = { expression: { kind: "series", path: { text: measurement, place } }, alias: undefined } as const;
+  const expression = { kind: "series", path: { text: measurement, place: NOWHERE } } as const;
+  const item = { expression, alias: undefined };
   const source = sourceOfDevices([device], [item], run);
   return {
     source: { ...source, range, byDevice: false, keepsMissing: true },

@@ -1,7 +1,7 @@
 /* Requests the tag sets of GROUP BY TAGS. */
 
 import { type GroupNumber, supports } from "@ringtide/common";
-import type { SelectItem } from "@ringtide/sql";
+import { NOWHERE, type SelectItem } from "@ringtide/sql";
 import { type Column, valueAt } from "@ringtide/tsfile";
 import type { Operation, RowColumn, Rows, RowsPlan, SetsOperation, Source } from "../model.ts";
 import { windowsOrRange } from "../operators/window-grid.ts";
@@ -59,7 +59,7 @@ export function setsRequest(run: QueryRun, plan: RowsPlan, windows?: Uint32Array
   };
   const items = source.items.map(
     ({ text, alias }): SelectItem => ({
-      expression: { kind: "series", path: { text, place: { offset: 0, length: 0 } } },
+      expression: { kind: "series", path: { text, place: NOWHERE } },
       alias,
     }),
   );

@@ -7,6 +7,7 @@ import {
   type Expression,
   expressionsOf,
   type FillItem,
+  fillsWithPrevious,
   isAggregate,
   isChoice,
   isGroupKey,
@@ -166,7 +167,7 @@ export function lookBackOf(
   { now, rules = OWN_RULES }: QueryOptions,
 ): LookBack | undefined {
   const { fill, timeWindows, input } = select;
-  if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return undefined;
+  if (!fillsWithPrevious(fill)) return undefined;
   if (rules.fillsFromOutside !== "always" || select.fillsWithinRange === true) return undefined;
   if (input.of !== "series" || input.rowMarker !== undefined || select.groupByRows !== undefined) return undefined;
   // Single times, and the other shapes with GROUP BY a range, search on both sides. See `coordinator/fill.ts`.

@@ -6,6 +6,7 @@ import {
   entryOf,
   isAggregate,
   isGroupKey,
+  NOWHERE,
   type PathText,
   type SelectItem,
   seriesIn,
@@ -210,7 +211,7 @@ function filtered(step: ComputeStep, where: Expression | undefined, operands: Di
 }
 
 /** The second input of the aggregates that weight values by time. No series has this name. */
-const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: { offset: 0, length: 0 } } };
+const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: NOWHERE } };
 
 /** The `time` of `max_by(time, locf(x))`. Its mark keeps it from sharing the column of a `time` that is only at points. */
 const INTERVAL_START = { kind: "time", isOverTime: true } as const;

@@ -2,7 +2,7 @@
 
 import { nodesOf, PathPattern } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
-import { callOf, type Expression, PATH_TAG, type SelectItem, seriesIn } from "@ringtide/sql";
+import { callOf, type Expression, NOWHERE, PATH_TAG, type SelectItem, seriesIn } from "@ringtide/sql";
 import { type BoundSelect, columnLevelsOf, seriesInputOf, withoutRowClauses, withParameters } from "../bound-select.ts";
 import { spansDevices } from "../expressions/matches.ts";
 import type { LookBack, RowsPlan } from "../model.ts";
@@ -11,8 +11,6 @@ import { replicaKeyOf } from "./keys.ts";
 import { type PlanContext, tagPredicateOf } from "./select.ts";
 import { seriesPlan } from "./series.ts";
 import { setRows, setsPlan } from "./sets.ts";
-
-const NOWHERE = { offset: 0, length: 0 };
 
 /** These accept series of any types in one column, which their points could not share. */
 const OF_TIMES: readonly string[] = ["min_time", "max_time", "time_duration"];

@@ -12,6 +12,7 @@ import {
   isChoice,
   isGroupKey,
   mapExpressions,
+  NOWHERE,
   type OrderItem,
   PATH_TAG,
   type SelectClauses,
@@ -33,8 +34,6 @@ import { type PlannedValues, planValues } from "./values.ts";
  * Plans a query over the results of other queries. Its values are planned like those of an ALIGN BY DEVICE for which
  * replicas send only raw rows. Its partitions take the place of the devices.
  */
-
-const NOWHERE = { offset: 0, length: 0 };
 
 export function columnNamed(text: string): Expression {
   return { kind: "series", path: { text, place: NOWHERE } };

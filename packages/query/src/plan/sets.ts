@@ -7,6 +7,7 @@ import {
   entryOf,
   fixTime,
   isAggregate,
+  NOWHERE,
   PATH_TAG,
   type SelectItem,
   selectedSeries,
@@ -482,7 +483,7 @@ export function setRows(select: BoundSelect, read: SetRead, context: PlanContext
 /** Plans a partition without rows for the set of every device that has the measurement, whatever its points. */
 export function allSets(select: BoundSelect, { cluster, options }: PlanContext, measurement: string): RowsPlan {
   const { from } = seriesInputOf(select);
-  const expression = { kind: "series", path: { text: measurement, place: { offset: 0, length: 0 } } } as const;
+  const expression = { kind: "series", path: { text: measurement, place: NOWHERE } } as const;
   const rules = { ...(options.rules ?? OWN_RULES), fixesDepth: true };
   const source = sourceOfDevices(from, [{ expression, alias: undefined }], { cluster, options: { ...options, rules } });
   const operation: SetsOperation = {

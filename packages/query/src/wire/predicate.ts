@@ -1,5 +1,13 @@
 import { assert, type ByteReader, type ByteWriter } from "@ringtide/common";
-import { COMPARISONS, type Expression, entryOf, type FunctionName, type Literal, OF_ROWS } from "@ringtide/sql";
+import {
+  COMPARISONS,
+  type Expression,
+  entryOf,
+  type FunctionName,
+  type Literal,
+  NOWHERE,
+  OF_ROWS,
+} from "@ringtide/sql";
 import { isTime } from "../expressions/operands.ts";
 import type { Predicate } from "../model.ts";
 import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
@@ -125,7 +133,7 @@ export function readExpression(input: ByteReader, operands: readonly (readonly s
     else if (kind === "time") parts.push({ expression: { kind }, depth: 0 });
     else {
       const [text = ""] = operands[series++] ?? [];
-      parts.push({ expression: { kind, path: { text, place: { offset: 0, length: 0 } } }, depth: 0 });
+      parts.push({ expression: { kind, path: { text, place: NOWHERE } }, depth: 0 });
     }
   });
   const [whole] = parts;

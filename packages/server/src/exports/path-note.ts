@@ -1,6 +1,7 @@
 import { asRingtideError, withQuotedEnd } from "@ringtide/common";
 import { isAboutMissingSeries } from "@ringtide/query";
 import type { Principal } from "@ringtide/session";
+import { NOWHERE } from "@ringtide/sql";
 import type { Serving } from "../readiness.ts";
 
 const TIMEOUT_MS = 3000;
@@ -16,7 +17,7 @@ export async function noteOnPath(
 ): Promise<string | undefined> {
   const session = sessions.ownSession();
   session.principal = principal;
-  const pattern = { text: path, place: { offset: 0, length: 0 } };
+  const pattern = { text: path, place: NOWHERE };
   try {
     const result = await sessions.perform(
       session,

@@ -53,8 +53,7 @@ function soonRefused(statuses: Statuses): readonly Problem[] {
     {
       problem: "clients-will-be-refused",
       text: `these clients on other machines have logged in without a password, and will be refused once the upgrade completes: ${names}${gap}`,
-      advice:
-        "before that, give them a user and a password, or set needs_password=false on all nodes (CHANGELOG.md)",
+      advice: "before that, give them a user and a password, or set needs_password=false on all nodes (CHANGELOG.md)",
       commands: ["ringtide set-root-password"],
     },
   ];

@@ -12,6 +12,7 @@ import {
   type Expression,
   entryOf,
   isAggregate,
+  NOWHERE,
   type PathText,
   type SelectStatement,
   seriesIn,
@@ -201,7 +202,7 @@ export const COUNT_ALL: Expression = callOf("count", [seriesNamed("*")]);
 const TRUE: Expression = { kind: "constant", value: { kind: "boolean", value: true } };
 
 export function pathOf(text: string): PathText {
-  return { text, place: { offset: 0, length: 0 } };
+  return { text, place: NOWHERE };
 }
 
 export function seriesNamed(text: string): Expression {

@@ -7,7 +7,7 @@ import {
   isAboutSkippedSeries,
   noteText,
   OWN_RULES,
-  type PartitionedBatch,
+  partitioned,
   type QueryResult,
   resolveSelectQuotes,
 } from "@ringtide/query";
@@ -109,7 +109,7 @@ export function openByInstance(query: WorkingQuery, select: SelectStatement): Pr
 
 export async function forEachRow({ batches }: QueryResult, visit: RowVisitor): Promise<void> {
   for await (const batch of batches) {
-    const { rows, partitions, columns } = batch as PartitionedBatch;
+    const { rows, partitions, columns } = partitioned(batch);
     for (let row = 0; row < rows; row++) visit(partitions[row] as string, columns, row);
   }
 }

@@ -2,7 +2,7 @@
 
 import { parentOf, splitSeries } from "@ringtide/common";
 import { type DialectRules, earlier, executeQuery, later, OWN_RULES, type QueryResult } from "@ringtide/query";
-import { callOf, type Expression, type SelectStatement } from "@ringtide/sql";
+import { callOf, type Expression, NOWHERE, type SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partitions.ts";
 import type { Pattern } from "../into/paths.ts";
@@ -23,8 +23,6 @@ export type Open = (select: SelectStatement, forms: Parameters<WorkingQuery["ope
 
 /** Runs a statement of `selectOf` as a query of its own. */
 export type Read = <T>(select: SelectStatement, read: (open: Open, query: WorkingQuery) => Promise<T>) => Promise<T>;
-
-const NOWHERE = { offset: 0, length: 0 };
 
 /** Selects every measurement of the patterns from each of their devices. Without `aggregate`, it selects rows. */
 export function selectOf(

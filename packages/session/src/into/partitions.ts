@@ -1,6 +1,13 @@
 /* Divides a result into the rows of each device, tag set or combination of keys. */
 
-import { type PartitionedBatch, type QueryOptions, type QueryResult, tagSetOf, valuesOfSet } from "@ringtide/query";
+import {
+  type PartitionedBatch,
+  partitioned,
+  type QueryOptions,
+  type QueryResult,
+  tagSetOf,
+  valuesOfSet,
+} from "@ringtide/query";
 import { hasKeyedTargets, hasPlainSets, keyItemsOf, type SelectStatement } from "@ringtide/sql";
 import {
   blobText,
@@ -54,7 +61,7 @@ export async function* partitionsOf(result: QueryResult, select: SelectStatement
   for await (const batch of result.batches) {
     if (batch.rows === 0) continue;
     if (keyCount > 0) yield byKeyColumns(batch, keyTypes, keyOf);
-    else if (takesSets || takesDevices) yield listedPartitions(batch as PartitionedBatch);
+    else if (takesSets || takesDevices) yield listedPartitions(partitioned(batch));
     else yield [{ key: undefined, batch, from: 0, to: batch.rows }];
   }
 }

@@ -13,7 +13,7 @@ import {
   type QueryResult,
   warningNote,
 } from "@ringtide/query";
-import { callOf, type Expression, mapSeries, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { callOf, type Expression, mapSeries, NOWHERE, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Column, isPresent, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
 
@@ -25,7 +25,6 @@ export const MAX_SERIES_RANGES = 250_000;
 export const MAX_ROWS = 1_000_000;
 
 const DEVICES_PER_QUERY = 1000;
-const NOWHERE = { offset: 0, length: 0 };
 /** A series may be dropped after it was listed. */
 const KEEPS_MISSING = { keepsMissing: true };
 

@@ -2,6 +2,7 @@ import { type ClusterApi, requireWritable } from "@ringtide/cluster";
 import { asRingtideError, forEachConcurrently, hasCode, Pacer, RingtideError, randomId } from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
 import { executeQuery, OWN_RULES, type QueryStatement } from "@ringtide/query";
+import { NOWHERE } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { Need } from "../access/needs.ts";
@@ -144,7 +145,7 @@ export class TagEditor {
 }
 
 function showSeries(text: string): QueryStatement {
-  return { kind: "showTimeseries", path: { text, place: { offset: 0, length: 0 } }, limit: undefined, offset: 0 };
+  return { kind: "showTimeseries", path: { text, place: NOWHERE }, limit: undefined, offset: 0 };
 }
 
 const NO_PAIRS: Pairs = new Map();

@@ -9,6 +9,7 @@ import {
   type QueryOptions,
   type QueryStatement,
 } from "@ringtide/query";
+import { NOWHERE } from "@ringtide/sql";
 import { type ColumnBatch, type Typed, valuesIn } from "@ringtide/tsfile";
 import type { View } from "../access/view.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -18,7 +19,6 @@ export type SearchOptions = Pick<
   "cluster" | "clock" | "precision" | "queryMemoryBytes" | "queryTimeoutMs"
 >;
 
-const NOWHERE = { offset: 0, length: 0 };
 /** Nobody reads the notes of a search. The one on an empty result lists hundreds of series from every group. */
 const RULES = { ...OWN_RULES, hasNotes: false };
 

@@ -1,4 +1,5 @@
 import { asRingtideError, nearestTtl } from "@ringtide/common";
+import { NOWHERE } from "@ringtide/sql";
 import { firstFound, pathsFound, type SearchOptions } from "../templates/search.ts";
 import type { TtlChange, TtlScope } from "./scope.ts";
 
@@ -43,7 +44,7 @@ async function searchDevices(
   applies: (device: string) => boolean,
   options: SearchOptions,
 ): Promise<NoEffect | undefined> {
-  const below = { path: { text: path, place: { offset: 0, length: 0 } }, offset: 0 };
+  const below = { path: { text: path, place: NOWHERE }, offset: 0 };
   const devices: string[] = [];
   for await (const found of pathsFound(options, { kind: "showDevices", ...below, limit: MAX_DEVICES })) {
     if (found.some(applies)) return undefined;

@@ -26,6 +26,9 @@ export interface Place {
   readonly length: number;
 }
 
+/** The place of a part that the statement's text does not have, as in a tree that a program has built. */
+export const NOWHERE: Place = { offset: 0, length: 0 };
+
 /**
  * A literal. An integer beyond signed 64 bits becomes a decimal. `text` is the source text. It is set only in INSERT
  * rows and computed expressions, and only if it differs from the formatted value (`1.50`, `TRUE`).
@@ -206,6 +209,11 @@ export interface FillItem {
   readonly after: Duration | undefined;
   /** Only for the method `value`. */
   readonly value?: Literal;
+}
+
+/** Whether FILL repeats earlier values in any column. */
+export function fillsWithPrevious(fill: readonly FillItem[]): boolean {
+  return fill.some(({ method }) => method === "previous" || method === "untilLast");
 }
 
 export interface OrderItem {

@@ -1,5 +1,13 @@
 import { quotedNode } from "@ringtide/common";
-import type { Call, Expression, ParseOptions, PathText, Place, SelectItem } from "../ast/ast.ts";
+import {
+  type Call,
+  type Expression,
+  NOWHERE,
+  type ParseOptions,
+  type PathText,
+  type Place,
+  type SelectItem,
+} from "../ast/ast.ts";
 import { callsIn, seriesIn } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
 import { isAggregate } from "../catalogue/functions.ts";
@@ -27,7 +35,7 @@ export function checkItems(items: readonly SelectItem[]): void {
     if (alias === undefined) continue;
     if (aliases.has(alias)) {
       const [series] = seriesIn(expression);
-      refuse(series?.place ?? { offset: 0, length: 0 }, `alias ${quote(alias)} is given twice`);
+      refuse(series?.place ?? NOWHERE, `alias ${quote(alias)} is given twice`);
     }
     aliases.add(alias);
   }
@@ -94,7 +102,7 @@ function checkAggregate({ inputs, function: name }: Call): void {
 function placeOf(source: Source): Place {
   // Errors about an aggregate point at its series.
   const [series] = isCall(source) ? seriesIn(source) : [source];
-  return series?.place ?? source.place ?? { offset: 0, length: 0 };
+  return series?.place ?? source.place ?? NOWHERE;
 }
 
 function nameOf(source: Source): string {

@@ -1,4 +1,4 @@
-import type { Expression, SelectStatement } from "../ast/ast.ts";
+import { type Expression, NOWHERE, type SelectStatement } from "../ast/ast.ts";
 import { seriesIn } from "../ast/expressions.ts";
 import { Fault } from "../grammar/tokens.ts";
 
@@ -22,7 +22,7 @@ export function checkNamedPaths(statement: SelectStatement): SelectStatement {
   if (count * from.length <= MOST_PATHS) return statement;
   throw new Fault(
     "SQL_SEMANTIC",
-    selected[0]?.place ?? { offset: 0, length: 0 },
+    selected[0]?.place ?? NOWHERE,
     `${count} series below each of ${from.length} paths in FROM: a statement can name at most ${MOST_PATHS}; use wildcards or several statements`,
   );
 }

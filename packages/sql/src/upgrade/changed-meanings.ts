@@ -4,7 +4,14 @@
  */
 
 import { hasWildcard } from "@ringtide/common";
-import type { Call, CreateAlertStatement, Expression, PathText, SelectStatement } from "../ast/ast.ts";
+import {
+  type Call,
+  type CreateAlertStatement,
+  type Expression,
+  fillsWithPrevious,
+  type PathText,
+  type SelectStatement,
+} from "../ast/ast.ts";
 import { callsIn, expressionsOf, seriesIn, singleTime } from "../ast/expressions.ts";
 import { hasEpisodes, isGroupKey } from "../ast/group-keys.ts";
 import { aggregatesLocf, aggregatesLocfOverTime, locfColumnOf, readsPoints } from "../ast/locf-aggregates.ts";
@@ -113,7 +120,7 @@ function readsConsecutivePoints(call: Call): boolean {
 
 /** True if FILL(previous) left the first rows of the range empty. Single times and GROUP BY a range searched before it. */
 export function filledWithinRange({ fill, where, groupBy, groupByRows, alignByTags }: SelectStatement): boolean {
-  if (!fill.some(({ method }) => method === "previous" || method === "untilLast")) return false;
+  if (!fillsWithPrevious(fill)) return false;
   if (groupByRows !== undefined) return false;
   return groupBy === undefined ? singleTime(where) === undefined : alignByTags !== undefined;
 }

@@ -1,4 +1,4 @@
-import type { Expression } from "@ringtide/sql";
+import { type Expression, NOWHERE } from "@ringtide/sql";
 
 /** A column that an operand resolves to, and the index of the FROM path that matched it. */
 export interface Operand {
@@ -46,7 +46,7 @@ export function expand(
 }
 
 export function columnOf(name: string): Expression {
-  return { kind: "series", path: { text: name, place: { offset: 0, length: 0 } } };
+  return { kind: "series", path: { text: name, place: NOWHERE } };
 }
 
 function combinations<T>(lists: readonly (readonly T[])[]): readonly (readonly T[])[] {

@@ -1,5 +1,4 @@
-import type { TypeName } from "@ringtide/sql";
-import { type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
+import { type Call, type Expression, entryOf, type FunctionName, NOWHERE, type TypeName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { textOfDate } from "./expressions.ts";
 
@@ -186,7 +185,7 @@ function canCast(from: TypeName, to: TypeName): boolean {
 function leaf(dice: Dice, { series }: Ingredients, type: TypeName): Expression {
   if (type === "INT64" && dice.chance(0.1)) return { kind: "time" };
   if (hasConstants(type) && dice.chance(0.3)) return constantOf(dice, type);
-  return { kind: "series", path: { text: dice.pick(series[type]), place: { offset: 0, length: 0 } } };
+  return { kind: "series", path: { text: dice.pick(series[type]), place: NOWHERE } };
 }
 
 function hasConstants(type: TypeName): type is ConstantType {

@@ -1,5 +1,5 @@
 import { nameOfNode, splitPath } from "@ringtide/common";
-import { type Call, callOf, type Expression } from "@ringtide/sql";
+import { type Call, callOf, type Expression, NOWHERE } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { textOf } from "./expression-text.ts";
 import { valueIn } from "./expressions.ts";
@@ -34,7 +34,7 @@ export function randomTagCondition(dice: Dice, depth = dice.pick([0, 0, 1, 2])):
       name,
       Array.from({ length: name === "not" ? 1 : 2 }, () => randomTagCondition(dice, dice.below(depth))),
     );
-  const path = { text: dice.pick(TAG_KEYS), place: { offset: 0, length: 0 }, isTag: true } as const;
+  const path = { text: dice.pick(TAG_KEYS), place: NOWHERE, isTag: true } as const;
   const test = dice.pick(["=", "=", "!=", "in", "not in", "like", "regexp"] as const);
   if (test === "like" || test === "regexp") {
     const pattern = dice.pick(test === "like" ? ["c%", "_", "%", "%b%", ""] : ["^c", "^$", "[C7]", "b|m$"]);

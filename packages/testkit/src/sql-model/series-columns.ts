@@ -1,4 +1,4 @@
-import { type Expression, resultTypeOf } from "@ringtide/sql";
+import { type Expression, NOWHERE, resultTypeOf } from "@ringtide/sql";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { type Point, SERIES_RULES } from "./series-functions.ts";
 
@@ -48,7 +48,7 @@ export function withSeriesColumns(
       const cell = { type, value: results.get(time) ?? null };
       return { time, series: { get: (one) => (one === name ? cell : series.get(one)) } };
     });
-    return { kind: "series", path: { text: name, place: { offset: 0, length: 0 } } };
+    return { kind: "series", path: { text: name, place: NOWHERE } };
   };
   return { expressions: expressions.map(replaced), rows: left };
 }

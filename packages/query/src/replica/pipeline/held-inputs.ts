@@ -1,7 +1,7 @@
 /* Compiles the filter and the arguments of aggregates over held values, for the devices of one shape. */
 
 import { RingtideError } from "@ringtide/common";
-import { type Expression, entryOf, type Holding, resultTypeOf, seriesIn } from "@ringtide/sql";
+import { type Expression, entryOf, type Holding, NOWHERE, resultTypeOf, seriesIn } from "@ringtide/sql";
 import { commonType, DataType, type SeriesType, typeName } from "@ringtide/tsfile";
 import { conditionFor, programFor } from "../../expressions/bind.ts";
 import type { Program } from "../../expressions/bound.ts";
@@ -22,7 +22,7 @@ export interface MeterInput extends PlainInput {
   readonly column: number;
 }
 
-const OWN_POINTS: Expression = { kind: "series", path: { text: OWN_SERIES, place: { offset: 0, length: 0 } } };
+const OWN_POINTS: Expression = { kind: "series", path: { text: OWN_SERIES, place: NOWHERE } };
 
 export function heldInputsOf(
   fragment: Fragment,

@@ -13,14 +13,14 @@ import {
   isAggregate,
   isChoice,
   isTimeName,
+  NOWHERE,
   type SelectStatement,
   seriesIn,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
 export function orderByTime(direction: "asc" | "desc"): NonNullable<SelectStatement["orderBy"]> {
-  const place = { offset: 0, length: 0 };
-  return [{ expression: { kind: "time" }, descending: direction === "desc", nullsFirst: false, place }];
+  return [{ expression: { kind: "time" }, descending: direction === "desc", nullsFirst: false, place: NOWHERE }];
 }
 
 function boundsOf(where: Expression | undefined, now: bigint): TimeRange {

@@ -3,7 +3,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { ResultUnits } from "@ringtide/proto";
 import { readPaths } from "@ringtide/query";
-import type { SelectStatement, Statement } from "@ringtide/sql";
+import { NOWHERE, type SelectStatement, type Statement } from "@ringtide/sql";
 import type { ConsoleRequest } from "../call.ts";
 import { unitOf, unitsIn } from "./columns.ts";
 import { MAX_ROWS, PanelReader, type Table } from "./reader.ts";
@@ -22,7 +22,7 @@ export async function readUnits(
   const listed: Table["rows"][number][] = [];
   const paths = select.subquery === undefined ? readPaths(lastOf(select)) : [];
   for (const text of paths.slice(0, MAX_PATHS)) {
-    const path = { text, place: { offset: 0, length: 0 } };
+    const path = { text, place: NOWHERE };
     listed.push(...(await read({ kind: "showTimeseries", path, limit, offset: 0 })));
   }
   return unitsIn(listed);

@@ -1,4 +1,4 @@
-import { CALLED, callOf, type Expression, entryOf } from "@ringtide/sql";
+import { CALLED, callOf, type Expression, entryOf, NOWHERE } from "@ringtide/sql";
 import type { Clauses } from "../clauses.ts";
 import type { Dice } from "../dice.ts";
 import { columnOf } from "../expand.ts";
@@ -79,7 +79,7 @@ function otherItem(dice: Dice, isAggregated: boolean): Expression {
   if (isAggregated) return callOf(dice.pick(["count", "last_value"] as const), [odd]);
   const tag: Expression = {
     kind: "series",
-    path: { text: randomKey(dice), place: { offset: 0, length: 0 }, isTag: true },
+    path: { text: randomKey(dice), place: NOWHERE, isTag: true },
   };
   return dice.pick([odd, tag, tag, callOf("length", [tag]), callOf("strcmp", [columnOf("t1"), tag])]);
 }
