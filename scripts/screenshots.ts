@@ -76,6 +76,7 @@ const OF_HEALTHY_CLUSTER: Readonly<Record<string, Screenshot>> = {
   explorer: {
     fragment: `explorer?${DRAWN.join("&")}`,
     prepare: async (page) => {
+      await page.getByText("demo", { exact: true }).click();
       await page.getByText("24 hours", { exact: true }).click();
       await page.getByText(/^4,3\d\d points/).waitFor();
     },
