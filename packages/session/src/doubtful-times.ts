@@ -1,6 +1,15 @@
 import { endOf1970, hasCode, hasWildcard, type Precision, RingtideError, splitPath, ticksOf } from "@ringtide/common";
 import { earlier, later, possibleTimeRanges, type TimeRange } from "@ringtide/query";
-import { type DeleteDataStatement, fixTime, levelsOf, type ParsedStatement, parse, type SelectStatement, type Statement, NOWHERE } from "@ringtide/sql";
+import {
+  type DeleteDataStatement,
+  fixTime,
+  levelsOf,
+  NOWHERE,
+  type ParsedStatement,
+  parse,
+  type SelectStatement,
+  type Statement,
+} from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { View } from "./access/view.ts";
 import { existingSeries, rowsFound, type SearchOptions } from "./templates/search.ts";
