@@ -67,11 +67,15 @@ async function runSequence({ influxDb, nodes, afterStep }: Setup, { name, steps 
   const askInfluxDb = (step: Step, suffix = ""): Promise<Answer> => sendToInfluxDb(influxDb, database + suffix, step);
   const askRingtide = (step: Step, index = 0): Promise<Answer> =>
     send(nodes[index % nodes.length] ?? "", database, step);
-  const askBoth = (step: Step, index: number): Promise<[Answer, Answer]> =>
-    Promise.all([askInfluxDb(step), askRingtide(step, index)]);
   const run: Run = { name, equal: [], known: [] };
   for (const [index, step] of steps.entries()) {
-    const [theirs, ours] = await askBoth(step, index);
+    const ours = await askRingtide(step, index);
+    // InfluxDB does not get such a deletion, so that both databases keep the same points.
+    if (isDeletion(step) && ours.error?.startsWith("no series has the tag")) {
+      run.known.push("Ringtide refuses a deletion that matches by a tag which no series has");
+      continue;
+    }
+    const theirs = await askInfluxDb(step);
     if (theirs.status === 0) throw new Error(`${name}: InfluxDB did not answer ${step.text}: ${theirs.error}`);
     await afterStep?.(step, theirs, ours);
     const difference = firstDifference(theirs, ours) ?? errorDifference(theirs, ours);
@@ -93,7 +97,10 @@ async function runSequence({ influxDb, nodes, afterStep }: Setup, { name, steps 
     run.known.push(kind);
   }
   const used = steps.some(({ text }) => text.includes(OTHER_DB)) ? [DB, OTHER_DB] : [DB];
-  for (const each of used) await askBoth({ text: `DROP DATABASE ${each}` }, 0);
+  for (const each of used) {
+    const drop = { text: `DROP DATABASE ${each}` };
+    await Promise.all([askInfluxDb(drop), askRingtide(drop)]);
+  }
   return run;
 }
 
