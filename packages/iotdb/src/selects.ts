@@ -5,6 +5,7 @@ import {
   callOf,
   type Expression,
   NOWHERE,
+  PLAIN_SELECT,
   type SelectItem,
   type SelectStatement,
 } from "@ringtide/sql";
@@ -48,10 +49,10 @@ export function selectOf(
   if (from !== undefined) limits.push(timeLimit(">=", from));
   if (to !== undefined) limits.push(timeLimit("<", to));
   return {
-    ...({ kind: "select", last: false, items, from: [{ text: "root", place: NOWHERE }] } as const),
+    ...PLAIN_SELECT,
+    items,
+    from: [{ text: "root", place: NOWHERE }],
     where: limits.length < 2 ? limits[0] : callOf("and", limits),
-    ...{ groupBy: undefined, groupByLevels: undefined, fill: [], alignByDevice: false },
-    ...{ descending: false, limit: undefined, offset: 0 },
   };
 }
 

@@ -5,6 +5,7 @@ import {
   callOf,
   type FunctionName,
   NOWHERE,
+  PLAIN_SELECT,
   type SelectItem,
   type SelectStatement,
   type Statement,
@@ -160,12 +161,7 @@ function selectOf(
   items: readonly SelectItem[],
   clauses: Partial<Pick<SelectStatement, "where" | "groupBy">>,
 ): SelectStatement {
-  return {
-    ...{ kind: "select", last: false, items, from: [{ text: device, place: NOWHERE }] },
-    ...{ where: undefined, groupBy: undefined, groupByLevels: undefined, fill: [], alignByDevice: false },
-    ...{ descending: false, limit: undefined, offset: 0 },
-    ...clauses,
-  };
+  return { ...PLAIN_SELECT, items, from: [{ text: device, place: NOWHERE }], ...clauses };
 }
 
 function ticks(value: bigint) {

@@ -6,6 +6,7 @@ import {
   isTimeName,
   oneLine,
   type PathText,
+  PLAIN_SELECT,
   type Place,
   parse,
   type SelectStatement,
@@ -210,18 +211,12 @@ export function sampleOf(
   where: Expression | undefined,
 ): SelectStatement {
   return {
-    kind: "select",
-    last: false,
+    ...PLAIN_SELECT,
     items: expressions.map((expression) => ({ expression, alias: undefined })),
     from: scope.from,
     where,
     ...(scope.tagCondition && { tagCondition: scope.tagCondition }),
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
     alignByDevice: scope.alignByDevice,
-    descending: false,
-    offset: 0,
     limit: SAMPLE_ROWS,
   };
 }

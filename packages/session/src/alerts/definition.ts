@@ -14,6 +14,7 @@ import {
   isAggregate,
   NOWHERE,
   type PathText,
+  PLAIN_SELECT,
   type SelectStatement,
   seriesIn,
   silentMeasurement,
@@ -124,20 +125,13 @@ export class Rule {
   selectAt(at: bigint, columns: readonly Expression[]): SelectStatement {
     const { paths, tagCondition, tagKeys, overTicks } = this.statement;
     return {
-      kind: "select",
-      last: false,
+      ...PLAIN_SELECT,
       items: columns.map((expression) => ({ expression, alias: undefined })),
       from: paths,
       where: timeRange(at - overTicks, at),
       ...(tagCondition && { tagCondition }),
-      groupBy: undefined,
-      groupByLevels: undefined,
-      fill: [],
       alignByDevice: tagKeys === undefined,
       ...(tagKeys && { alignByTags: { keys: tagKeys } }),
-      descending: false,
-      limit: undefined,
-      offset: 0,
     };
   }
 

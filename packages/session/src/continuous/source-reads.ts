@@ -2,7 +2,7 @@
 
 import { parentOf, splitSeries } from "@ringtide/common";
 import { type DialectRules, earlier, executeQuery, later, OWN_RULES, type QueryResult } from "@ringtide/query";
-import { callOf, type Expression, NOWHERE, type SelectStatement } from "@ringtide/sql";
+import { callOf, type Expression, NOWHERE, PLAIN_SELECT, type SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partitions.ts";
 import type { Pattern } from "../into/paths.ts";
@@ -36,18 +36,11 @@ export function selectOf(
     return aggregate === undefined ? series : callOf(aggregate, [series]);
   });
   return {
-    kind: "select",
-    last: false,
+    ...PLAIN_SELECT,
     items: items.map((expression) => ({ expression, alias: undefined })),
     from: Array.from(new Set(patterns.map(parentOf)), (text) => ({ text, place: NOWHERE })),
     where: callOf("and", [timeIs(">=", start), timeIs("<", end)]),
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
     alignByDevice: true,
-    descending: false,
-    offset: 0,
-    limit: undefined,
   };
 }
 

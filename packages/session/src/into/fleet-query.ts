@@ -11,6 +11,7 @@ import {
   type IntoDevice,
   isAggregate,
   nodesOfTarget,
+  PLAIN_SELECT,
   SAME,
   type SelectIntoStatement,
   type SelectStatement,
@@ -148,18 +149,11 @@ export function deviceListQuery(select: SelectStatement, skipsSeries: boolean): 
   const counts = Array.from(paths.values(), (path) => callOf("count", [{ kind: "series", path }]));
   const aggregates = skipsSeries ? selected.filter(({ kind }) => kind === "call") : [];
   return {
-    kind: "select",
-    last: false,
+    ...PLAIN_SELECT,
     items: [...counts, ...aggregates].map((expression) => ({ expression, alias: undefined })),
     from: select.from,
     where: callOf("<=", [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value: MIN_TIME } }]),
     ...(tagCondition && { tagCondition }),
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
     alignByDevice: true,
-    descending: false,
-    limit: undefined,
-    offset: 0,
   };
 }

@@ -1,4 +1,4 @@
-import { type PartitionedBatch, type TagSet, tagSetOf, valuesOfSet } from "@ringtide/query";
+import { type TagSet, tagSetOf, valuesOfSet } from "@ringtide/query";
 import {
   type Column,
   type ColumnBatch,
@@ -8,6 +8,7 @@ import {
   isPresent,
   sliceBatch,
   sortBatchByTime,
+  type TimeVector,
   takeRows,
   timeAt,
   valueAt,
@@ -100,7 +101,7 @@ function hasUnsafeNumber(column: Column): boolean {
 }
 
 function timeOfRow(batch: ColumnBatch, row: number): bigint {
-  return timeAt((batch as PartitionedBatch).times, row);
+  return timeAt(batch.times as TimeVector, row);
 }
 
 /** Line protocol has no NaN and no infinity, and one stored NaN would spoil every later sum. */

@@ -13,7 +13,15 @@ import {
   type QueryResult,
   warningNote,
 } from "@ringtide/query";
-import { callOf, type Expression, mapSeries, NOWHERE, type SelectStatement, seriesIn } from "@ringtide/sql";
+import {
+  callOf,
+  type Expression,
+  mapSeries,
+  NOWHERE,
+  PLAIN_SELECT,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
 import { type Column, isPresent, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
 
@@ -179,18 +187,11 @@ export class RowFinder {
   #selectOf(devices: readonly string[], names: readonly string[], where: Expression): SelectStatement {
     const seriesOf = (text: string): Expression => ({ kind: "series", path: { text, place: NOWHERE } });
     return {
-      kind: "select",
-      last: false,
+      ...PLAIN_SELECT,
       items: names.map((name) => ({ expression: seriesOf(name), alias: undefined })),
       from: devices.map((text) => ({ text, place: NOWHERE })),
       where,
-      groupBy: undefined,
-      groupByLevels: undefined,
-      fill: [],
       alignByDevice: true,
-      descending: false,
-      limit: undefined,
-      offset: 0,
     };
   }
 

@@ -64,26 +64,20 @@ export async function* pathsFound(
 
 /** Runs a query at the leaders, by default ignoring privileges. Time spent in the caller does not count against its deadline. */
 export async function* rowsFound(
-  { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
+  settings: SearchOptions,
   statement: QueryStatement,
   visible?: View,
 ): AsyncGenerator<ColumnBatch> {
-  const deadline = new Deadline(clock, queryTimeoutMs);
-  const abort = new AbortController();
-  const { signal } = abort;
-  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
-  const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
+  const { deadline, ask, end } = startSearch(settings, visible);
   try {
-    const { batches } = await cluster.data.read(how, (view) =>
-      executeQuery(statement, view, { ...options, rules: RULES }),
-    );
+    const { batches } = await ask((view, options) => executeQuery(statement, view, { ...options, rules: RULES }));
     for await (const batch of batches) {
       deadline.pause();
       yield batch;
       deadline.resume();
     }
   } finally {
-    abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
+    end();
   }
 }
 
@@ -118,21 +112,36 @@ export async function hasSeries(
   return found.size > 0;
 }
 
-async function askReplicas<T>(
-  { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
-  visible: View | undefined,
-  ask: (cluster: QueryCluster, options: QueryOptions) => Promise<T>,
-): Promise<T> {
+async function askReplicas<T>(settings: SearchOptions, visible: View | undefined, question: Question<T>): Promise<T> {
+  const { ask, end } = startSearch(settings, visible);
+  try {
+    return await ask(question);
+  } finally {
+    end();
+  }
+}
+
+type Question<T> = (cluster: QueryCluster, options: QueryOptions) => Promise<T>;
+
+interface Search {
+  readonly deadline: Deadline;
+  readonly ask: <T>(question: Question<T>) => Promise<T>;
+  /** Cancels the reads that are still open. */
+  readonly end: () => void;
+}
+
+function startSearch(settings: SearchOptions, visible: View | undefined): Search {
+  const { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs } = settings;
   const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
   const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
-  try {
-    return await cluster.data.read(how, (view) => ask(view, options));
-  } finally {
-    abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
-  }
+  return {
+    deadline,
+    ask: (question) => cluster.data.read(how, (view) => question(view, options)),
+    end: () => abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended")),
+  };
 }
 
 /** Returns the first path of `pathsFound` that passes the test. */

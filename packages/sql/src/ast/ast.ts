@@ -279,6 +279,20 @@ export interface SelectStatement extends SelectClauses {
   readonly traces?: true;
 }
 
+/** A SELECT without any optional clause, for programs that build their own trees. */
+export const PLAIN_SELECT: Omit<SelectStatement, "items" | "from"> = {
+  kind: "select",
+  last: false,
+  where: undefined,
+  groupBy: undefined,
+  groupByLevels: undefined,
+  fill: [],
+  alignByDevice: false,
+  descending: false,
+  limit: undefined,
+  offset: 0,
+};
+
 /** A target device of INTO, with its measurements. Nodes and measurements may contain `${n}`, or be `::`. */
 export interface IntoDevice {
   readonly isAligned: boolean;

@@ -14,6 +14,7 @@ import {
   isChoice,
   isTimeName,
   NOWHERE,
+  PLAIN_SELECT,
   type SelectStatement,
   seriesIn,
 } from "@ringtide/sql";
@@ -151,19 +152,11 @@ export function lastOf({ items, from, tagCondition, subquery }: SelectStatement)
   const paths = items.flatMap(({ expression }) => seriesIn(expression));
   const series = paths.map((path): Expression => ({ kind: "series", path })).filter(isStored);
   return {
-    kind: "select",
+    ...PLAIN_SELECT,
     last: true,
     items: series.map((expression) => ({ expression, alias: undefined })),
     from,
     ...(tagCondition && { tagCondition }),
-    where: undefined,
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
-    alignByDevice: false,
-    descending: false,
-    limit: undefined,
-    offset: 0,
   };
 }
 
