@@ -296,10 +296,12 @@ it("finds rows that are blocks apart, and refuses more than 10,000 ranges", asyn
 });
 
 it.each(["= 1700000000000000500", "IN (0, 1700000000000000500)"])(
-  "refuses time %s, which is not in ticks, and warns of it with a sign",
+  "refuses time %s, which is not in ticks, and takes it as ticks with a sign",
   async (test) => {
-    await expect(execute(`DELETE FROM root.v WHERE time ${test}`)).rejects.toThrow("looks like nanoseconds");
+    await execute("INSERT INTO root.units.d(time, v) VALUES (1700000000000, 1)");
+    await expect(execute(`DELETE FROM root.units WHERE time ${test}`)).rejects.toThrow("looks like nanoseconds");
     const signed = test.replace("17", "+17");
-    expect((await execute(`DELETE FROM root.v WHERE time ${signed}`)).notes).toContain("integers count ms");
+    await execute(`DELETE FROM root.units WHERE time ${signed}`);
+    expect((await execute("SELECT count(v) AS kept FROM root.units.d")).points).toEqual(["kept=1"]);
   },
 );
