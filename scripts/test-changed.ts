@@ -23,7 +23,7 @@ const OPTIONS = {
 } as const;
 
 /** Vitest orders files by tier and size, so a time limit needs several runs to keep the order of relevance. */
-const FILES_PER_RUN = 6;
+const FILES_PER_RUN = 4;
 
 function printFiles(title: string, files: readonly string[]): void {
   process.stdout.write(`${title}: ${files.length} files\n${files.map((file) => `  ${file}\n`).join("")}`);
