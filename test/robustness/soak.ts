@@ -10,9 +10,10 @@ import { pythonWithoutSpark } from "./support/table-readers.ts";
 const USAGE = `Usage: npm run robustness -- soak [--minutes N] [--seed N]
 
 Five nodes with passwords and TLS take line protocol, MQTT and tablets. Dashboards, alerts, continuous queries, a TTL,
-sync, export and backups run. Nodes are killed, paused, silenced, cut off, overloaded, added and removed. All of them
-lose power and return with wrong clocks. The SyncTool and the sync target restart, the default policy changes, and deletions
-are made and undone. The cluster, the sync target, the export and a restored backup must equal a model, point by point.
+a subscriber, sync, export and backups run. Nodes are killed, paused, silenced, cut off, flooded, added and removed. All of
+them lose power and return with wrong clocks. The SyncTool and the sync target restart, the default policy changes, tokens
+and the secret are replaced, backlogs arrive late, and deletions are made and undone. The cluster, the results of the
+continuous queries, the subscriber's copy, the sync target, the export and a restored backup must equal a model, point by point.
 Memory, open files and the Raft log must level off. Needs Linux, root, iproute2, and Python with venv.
 Exit code 1 if a check fails; 2 if the test could not run. Logs, samples and data are then kept.`;
 

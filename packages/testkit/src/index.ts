@@ -26,6 +26,7 @@ export { writeOwnerFiles } from "./sim/plain-cluster.ts";
 export { SimCluster, type SimClusterOptions, TASK_MODULES } from "./sim/sim-cluster.ts";
 export { clientAddress, SMALL_SIZES } from "./sim/sim-config.ts";
 export { SimNode } from "./sim/sim-node.ts";
+export { Mirror } from "./sim/subscriptions/mirror.ts";
 export { KeySpace } from "./workload/key-space.ts";
 export type { Consistency, WorkloadSession } from "./workload/points.ts";
 export { readEveryPoint } from "./workload/read-every-point.ts";

@@ -1,10 +1,12 @@
 import type { VerifyReport } from "@ringtide/client";
 import type { NodeProcess } from "../node-process.ts";
 import type { Copies } from "./copies.ts";
+import { GATEWAYS } from "./gateways.ts";
 import { type Journal, TransientError } from "./journal.ts";
-import { type Bounds, type Comparison, compare, Points } from "./model.ts";
+import { type Bounds, type Comparison, compare, LONG_WINDOW_MS, Points } from "./model.ts";
 import type { Site } from "./site.ts";
-import { EXPIRING, RESAMPLE_MS } from "./streams.ts";
+import { EXPIRING } from "./streams.ts";
+import type { Subscriber } from "./subscriber.ts";
 
 const SUMS = "root.sums";
 /** Their points are never overwritten or deleted, so the final model also describes an earlier backup. */
@@ -14,18 +16,29 @@ const CLOCK_TOLERANCE_MS = 5000;
 
 const isIn = (database: string, path: string): boolean => path.startsWith(`${database}.`);
 
+interface ComparisonsParts {
+  readonly site: Site;
+  readonly copies: Copies;
+  readonly subscriber: Subscriber;
+  readonly model: Points;
+  readonly journal: Journal;
+  readonly ttlMs: number;
+}
+
 /** Reads every point of the cluster and of its copies, and compares it with the model. */
 export class Comparisons {
   readonly #site: Site;
   readonly #copies: Copies;
+  readonly #subscriber: Subscriber;
   readonly #model: Points;
   readonly #journal: Journal;
   readonly #ttlMs: number;
   #lastBackup = { pendingFrom: 0, optionalBefore: 0 };
 
-  constructor(site: Site, copies: Copies, model: Points, journal: Journal, ttlMs: number) {
+  constructor({ site, copies, subscriber, model, journal, ttlMs }: ComparisonsParts) {
     this.#site = site;
     this.#copies = copies;
+    this.#subscriber = subscriber;
     this.#model = model;
     this.#journal = journal;
     this.#ttlMs = ttlMs;
@@ -70,25 +83,43 @@ export class Comparisons {
   }
 
   /** Compares while faults and streams continue. The editor must be between two steps. */
-  async underLoad(pendingFrom: number): Promise<void> {
+  async underLoad(pendingFrom: number, gatewaysPendingFrom: number): Promise<void> {
+    const boundsOf = (path: string): Bounds => {
+      if (isIn(SUMS, path)) return { pendingFrom: 0 };
+      return { pendingFrom: isIn(GATEWAYS, path) ? gatewaysPendingFrom : pendingFrom };
+    };
     const beganMs = Date.now();
     const found = await this.#read(this.#site.serving);
     const expiry = this.#expiry(beganMs);
-    this.#compare("the cluster under load", found, (path) => {
-      if (isIn(SUMS, path)) return { pendingFrom: pendingFrom - RESAMPLE_MS };
-      return isIn(EXPIRING, path) ? { ...expiry, pendingFrom } : { pendingFrom };
-    });
+    this.#compare("the cluster under load", found, (path) => ({
+      ...boundsOf(path),
+      ...(isIn(EXPIRING, path) && expiry),
+    }));
+    await this.#converge("the subscriber's copy under load", () => this.#subscriber.copy, boundsOf);
     this.#journal.count("comparisons under load");
   }
 
-  waitForContinuousQueries(): Promise<void> {
-    return this.#journal.retry("the continuous queries catch up", async () => {
-      const found = await this.#read(this.#site.serving, "strong", SUMS);
-      const { equalPoints, differences } = compare(this.#model, found, (path) =>
-        isIn(SUMS, path) ? {} : { pendingFrom: 0 },
-      );
-      this.#journal.counts["continuous query points"] = equalPoints;
+  /** Waits until the continuous queries have the right results for all windows whose rows are acknowledged. */
+  sums(pendingFrom = Infinity): Promise<number> {
+    const bounds = { pendingFrom: Math.floor(pendingFrom / LONG_WINDOW_MS) * LONG_WINDOW_MS };
+    return this.#converge(
+      "the results of the continuous queries",
+      () => this.#read(this.#site.serving, "strong", SUMS),
+      (path) => (isIn(SUMS, path) ? bounds : { pendingFrom: 0 }),
+    );
+  }
+
+  /** Waits until a copy that lags behind equals the model. Returns the number of equal points. */
+  #converge(
+    subject: string,
+    read: () => Promise<Points> | Points,
+    boundsOf: (path: string) => Bounds,
+  ): Promise<number> {
+    return this.#journal.retry(`compare ${subject}`, async () => {
+      const { equalPoints, differences } = compare(this.#model, await read(), boundsOf);
       if (differences.length > 0) throw new TransientError(differences[0]);
+      this.#journal.print(`${subject}: ${equalPoints} points equal the model`);
+      return equalPoints;
     });
   }
 
@@ -115,7 +146,12 @@ export class Comparisons {
     });
   }
 
-  /** The sync target and the export must also have every point that has expired in the cluster. */
+  /** The subscriber, the sync target and the export must also have every point that has expired in the cluster. */
+  async subscriber(): Promise<void> {
+    await this.#subscriber.catchUp();
+    this.#compare("the subscriber's copy", this.#subscriber.copy);
+  }
+
   async syncTarget(): Promise<void> {
     this.#compare("the sync target", await this.#read([this.#copies.target]));
   }

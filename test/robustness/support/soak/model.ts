@@ -105,11 +105,13 @@ function shown(value: unknown): string {
   return value === undefined ? "absent" : JSON.stringify(value).slice(0, 60);
 }
 
-/** The window length of both continuous queries. */
+/** The window length of the continuous queries that read rows. */
 export const WINDOW_MS = 10_000;
+/** The window length of the continuous query that reads the results of another. */
+export const LONG_WINDOW_MS = 2 * WINDOW_MS;
 
 /** Adds a source value to the sum of its window. Values are multiples of 0.25, so the order does not affect a sum. */
-export function addToWindow(model: Points, path: string, time: number, value: number): void {
-  const start = time - (time % WINDOW_MS);
+export function addToWindow(model: Points, path: string, time: number, value: number, windowMs = WINDOW_MS): void {
+  const start = time - (time % windowMs);
   model.set(path, start, Number(model.get(path, start) ?? 0) + value);
 }

@@ -1,9 +1,11 @@
 import { addressOf } from "@ringtide/cli";
 import { fetchStatus, type NodeReport } from "@ringtide/client";
 import type { SeededRandom } from "@ringtide/testkit";
+import type { Script } from "../../../support/scripts.ts";
 import type { NodeProcess } from "../node-process.ts";
 import type { Copies } from "./copies.ts";
 import { type Journal, TransientError } from "./journal.ts";
+import { beginRotation, finishRotation } from "./rotation.ts";
 import { LONG_LIVED_NODE, type Site } from "./site.ts";
 import type { Phase } from "./site-faults.ts";
 
@@ -29,13 +31,15 @@ export class NodeFaults {
     return this.#random.pick(nodes.sort((a, b) => a.number - b.number));
   }
 
-  async interrupt(outage: Outage, phase: Phase): Promise<void> {
+  /** With `rotatesSecret`, a rotation begins during the outage, and must end after it. */
+  async interrupt(outage: Outage, phase: Phase, rotatesSecret = false): Promise<void> {
     const site = this.#site;
     const node = this.#pickNode(outage !== "killed");
     const killsPrograms = outage === "killed" && this.#journal.counts["nodes killed"] % 2 === 0;
     this.#journal.print(
       `node ${node.number} is ${outage}${killsPrograms ? ", with its sync client and collector" : ""}`,
     );
+    let rotation: Script | undefined;
     try {
       if (outage === "killed") {
         site.expectExit(node);
@@ -45,6 +49,7 @@ export class NodeFaults {
       else await site.network.isolate(node.number);
       await phase();
       await this.#waitForReport(node, "is down", (report) => report?.alive === false);
+      if (rotatesSecret) rotation = await beginRotation(site, this.#journal, node);
     } finally {
       this.#journal.trace(`node ${node.number} returns`);
       node.thaw();
@@ -53,6 +58,7 @@ export class NodeFaults {
       if (killsPrograms) await this.#copies.startPrograms(node);
     }
     this.#journal.count(`nodes ${outage}`);
+    if (rotation !== undefined) await finishRotation(site, this.#journal, rotation);
   }
 
   async add(duringMoves: () => Promise<void>): Promise<void> {

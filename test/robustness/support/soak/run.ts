@@ -2,10 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Session } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
 import { httpUrlOf } from "../protocol-cluster.ts";
-import { Backlog } from "./backlog.ts";
 import { Comparisons } from "./comparisons.ts";
 import { Copies } from "./copies.ts";
 import { Editor } from "./editor.ts";
+import { Flood } from "./flood.ts";
+import { Gateways, SUMS_OF_GATEWAYS } from "./gateways.ts";
 import type { Journal } from "./journal.ts";
 import { Points } from "./model.ts";
 import { Monitor } from "./monitor.ts";
@@ -14,14 +15,18 @@ import { Ovens } from "./ovens.ts";
 import { Policies } from "./policies.ts";
 import { Schedule } from "./schedule.ts";
 import { Screens } from "./screens.ts";
-import { APP, type Settings, Site } from "./site.ts";
+import { APP, BYSTANDER, FLOODER, type Settings, Site } from "./site.ts";
 import { SiteFaults } from "./site-faults.ts";
-import { EXPIRING, RESAMPLE_MS, Streams, SUMS_BY_HOST } from "./streams.ts";
+import { EXPIRING, Streams, SUMS_BY_HOST } from "./streams.ts";
+import { SUBSCRIPTION, Subscriber } from "./subscriber.ts";
+import { Tokens } from "./tokens.ts";
 
 const MINUTE_MS = 60_000;
 /** Shorter than a failover, so that some writes have an unknown outcome. */
 const WRITE_TIMEOUT_MS = 2500;
 const VIEWS_PER_SAVE = 5;
+/** The messages of an episode are due this long after its end. */
+const ALERT_DELAY_MS = 3 * MINUTE_MS;
 
 interface SoakOptions {
   readonly runMs: number;
@@ -50,23 +55,29 @@ export async function soak({ runMs, seed, settings, directory, journal }: SoakOp
     await ovens.start(setup, runMs, random.fork());
     await setup.close();
     const session = await site.connect(site.serving, WRITE_TIMEOUT_MS);
-    const streams = new Streams(site, session, model, journal);
-    const backlog = new Backlog(model, journal);
+    const tokens = new Tokens(site, session, journal);
+    await tokens.step();
+    const streams = new Streams(site, session, model, journal, tokens.login);
+    const subscriber = new Subscriber(site, journal);
+    const flood = new Flood(site, model, journal);
     const nodeFaults = new NodeFaults(site, copies, journal, random.fork());
-    const siteFaults = new SiteFaults({ site, copies, backlog, policies, journal, random: random.fork() });
+    const siteFaults = new SiteFaults({ site, copies, flood, policies, journal, random: random.fork() });
     const parts: Parts = {
       site,
       journal,
       copies,
       ovens,
       streams,
-      backlog,
+      flood,
+      tokens,
+      subscriber,
       policies,
       editor: new Editor(session, streams, model, journal, random.fork()),
       screens: new Screens(site, streams, model, journal),
       faults: new Schedule({ nodeFaults, siteFaults, journal, random: random.fork(), runMs }),
+      gateways: new Gateways({ session, model, journal, random: random.fork() }),
       monitor: new Monitor(site, journal),
-      comparisons: new Comparisons(site, copies, model, journal, ttlMs),
+      comparisons: new Comparisons({ site, copies, subscriber, model, journal, ttlMs }),
     };
     await runLoad(parts, runMs);
     await session.close();
@@ -82,7 +93,10 @@ interface Parts {
   readonly copies: Copies;
   readonly ovens: Ovens;
   readonly streams: Streams;
-  readonly backlog: Backlog;
+  readonly flood: Flood;
+  readonly tokens: Tokens;
+  readonly subscriber: Subscriber;
+  readonly gateways: Gateways;
   readonly policies: Policies;
   readonly editor: Editor;
   readonly screens: Screens;
@@ -106,19 +120,27 @@ async function requireSecurity(site: Site): Promise<void> {
 
 async function createSchema(session: Session, ttlMs: number): Promise<void> {
   const statements = [
-    `CREATE USER ${APP.user} '${APP.password}'`,
-    `GRANT USER ${APP.user} PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES, READ_TIMESERIES ON root`,
+    ...[APP, FLOODER, BYSTANDER].flatMap(({ user, password }) => [
+      `CREATE USER ${user} '${password}'`,
+      `GRANT USER ${user} PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES, READ_TIMESERIES ON root`,
+    ]),
+    `GRANT USER ${FLOODER.user} PRIVILEGES MONITOR`,
     `CREATE DATABASE ${EXPIRING} WITH TTL=${ttlMs}`,
-    ...["telegraf", "mqtt", "plant", "ovens", "sums", "backlog"].map((name) => `CREATE DATABASE root.${name}`),
+    ...["telegraf", "mqtt", "plant", "ovens", "gateways", "sums", "flood"].map(
+      (name) => `CREATE DATABASE root.${name}`,
+    ),
     SUMS_BY_HOST,
+    ...SUMS_OF_GATEWAYS,
+    SUBSCRIPTION,
   ];
   for (const sql of statements) await session.execute(sql);
 }
 
 /** Runs all activities at once, until the faults have ended. */
 async function runLoad(parts: Parts, runMs: number): Promise<void> {
-  const { journal, copies, ovens, streams, backlog, policies, editor, screens, faults, monitor, comparisons } = parts;
-  const pendingFrom = (): number => Math.min(streams.record(), backlog.pendingFrom, policies.pendingFrom);
+  const { journal, copies, ovens, streams, flood, policies, editor, screens, faults, monitor, comparisons } = parts;
+  const { gateways, subscriber, tokens } = parts;
+  const pendingFrom = (): number => Math.min(streams.record(), flood.pendingFrom, policies.pendingFrom);
   const ended = new AbortController();
   const repeat = async (subject: string, pauseMs: number, step: () => Promise<void> | void): Promise<void> => {
     while (await sleep(pauseMs, true, { signal: ended.signal }).catch(() => false)) await journal.check(subject, step);
@@ -135,13 +157,20 @@ async function runLoad(parts: Parts, runMs: number): Promise<void> {
     repeat("tablets", 4000, () => streams.writeTablets()),
     repeat("changes and deletions", 3000, async () => {
       if (performance.now() < comparedMs + checkEveryMs) return editor.step();
-      await journal.check("comparison under load", () => comparisons.underLoad(pendingFrom()));
+      await journal.check("comparison under load", () => comparisons.underLoad(pendingFrom(), gateways.pendingFrom));
       comparedMs = performance.now();
     }),
+    repeat("late backlogs", 4000, () => gateways.step()),
+    repeat("continuous queries under load", checkEveryMs, async () => {
+      const equalPoints = await comparisons.sums(Math.min(streams.record(), gateways.pendingFrom));
+      if (equalPoints > 0) journal.count("comparisons of sums under load");
+    }),
+    repeat("the subscriber", 1000, () => subscriber.follow(ended.signal)),
+    repeat("tokens", checkEveryMs / 4, () => tokens.step()),
     repeat("the default policy", 5000, () => policies.write()),
     repeat("dashboards", 7000, () => (views++ % (VIEWS_PER_SAVE + 1) === 0 ? screens.save() : screens.view())),
     repeat("live values", 1000, () => screens.followLiveValues()),
-    repeat("alerts", checkEveryMs, () => ovens.checkAlerts(Date.now() - RESAMPLE_MS)),
+    repeat("alerts", checkEveryMs, () => ovens.checkAlerts(Date.now() - ALERT_DELAY_MS)),
     repeat("sync", 30_000, () => copies.requireProgress("sync")),
     repeat("export", 30_000, () => copies.requireProgress("export")),
     repeat("backups", checkEveryMs, async () => {
@@ -157,6 +186,7 @@ async function runLoad(parts: Parts, runMs: number): Promise<void> {
   await journal.check("activities", () => journal.waitForActivities());
   ended.abort();
   await Promise.all([...activities, journal.check("senders", () => streams.finishSenders())]);
+  await journal.check("late backlogs", () => gateways.deliverBacklog());
   journal.print("the load has ended");
 }
 
@@ -182,8 +212,10 @@ function progressPrinter({ journal, copies, streams, monitor }: Parts): () => vo
 }
 
 async function checkResults(parts: Parts): Promise<void> {
-  const { site, journal, copies, ovens, policies, screens, monitor, comparisons } = parts;
-  await journal.check("continuous queries", () => comparisons.waitForContinuousQueries());
+  const { site, journal, copies, ovens, policies, screens, tokens, monitor, comparisons } = parts;
+  await journal.check("continuous queries", async () => {
+    journal.count("continuous query points", await comparisons.sums());
+  });
   const lastChangeMs = Date.now();
   // These come first, while the database with a TTL still has points.
   await journal.check("the cluster", () => comparisons.cluster());
@@ -192,12 +224,15 @@ async function checkResults(parts: Parts): Promise<void> {
     const restored = await comparisons.backup();
     await screens.requireLastRevision(restored);
     await policies.requireDefault(restored);
+    await tokens.requireState(restored);
   });
+  await journal.check("the subscriber's copy", () => comparisons.subscriber());
   await journal.check("replicas", () => comparisons.replicas());
   for (const node of site.serving) {
     await journal.check("replicas", () => comparisons.cluster(node));
     await journal.check("dashboards", () => screens.requireLastRevision(node));
     await journal.check("the default policy", () => policies.requireDefault(node));
+    await journal.check("tokens", () => tokens.requireState(node));
   }
   await journal.check("alerts", () => journal.retry("all alerts arrive", () => ovens.checkAlerts(Infinity)));
   await journal.check("sync", () => copies.waitFor("sync", lastChangeMs));

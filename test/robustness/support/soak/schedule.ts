@@ -76,12 +76,13 @@ export class Schedule {
       { name: "an added node", inject: () => nodeFaults.add(duringMoves) },
       { name: "a removed node", inject: () => nodeFaults.remove(duringMoves) },
     ];
+    const withRotation = random.pick(OUTAGES);
     const others: Fault[] = [
       ...OUTAGES.map((outage) => ({
-        name: `a node that is ${outage}`,
-        inject: () => nodeFaults.interrupt(outage, this.#phase),
+        name: `a node that is ${outage}${outage === withRotation ? " during a rotation of the secret" : ""}`,
+        inject: () => nodeFaults.interrupt(outage, this.#phase, outage === withRotation),
       })),
-      { name: "an overload", inject: () => siteFaults.overload(this.#phase) },
+      { name: "a flood", inject: () => siteFaults.flood(this.#phase) },
       { name: "a change of the default policy", inject: () => siteFaults.changeDefaultPolicy() },
     ];
     for (const fault of others) faults.splice(random.below(faults.length + 1), 0, fault);

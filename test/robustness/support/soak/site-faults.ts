@@ -1,7 +1,7 @@
 import type { DoctorReport } from "@ringtide/client";
 import type { SeededRandom } from "@ringtide/testkit";
-import type { Backlog } from "./backlog.ts";
 import type { Copies } from "./copies.ts";
+import type { Flood } from "./flood.ts";
 import { type Journal, TransientError } from "./journal.ts";
 import type { Policies } from "./policies.ts";
 import { LONG_LIVED_NODE, type Site } from "./site.ts";
@@ -22,7 +22,7 @@ export type Phase = () => Promise<void>;
 interface SiteFaultsParts {
   readonly site: Site;
   readonly copies: Copies;
-  readonly backlog: Backlog;
+  readonly flood: Flood;
   readonly policies: Policies;
   readonly journal: Journal;
   readonly random: SeededRandom;
@@ -79,17 +79,16 @@ export class SiteFaults {
     });
   }
 
-  async overload(phase: Phase): Promise<void> {
-    const { site, backlog, journal } = this.#parts;
-    // A node keeps much of the memory that its first overload takes. Late in the run, that would look like a leak.
+  async flood(phase: Phase): Promise<void> {
+    const { site, flood, journal } = this.#parts;
+    // A node keeps much of the memory that its first flood takes. Late in the run, that would look like a leak.
     const longLived = site.serving.find(({ number }) => number === LONG_LIVED_NODE);
-    const node = longLived !== undefined && journal.counts.overloads === 0 ? longLived : site.anyNode();
-    journal.print(`node ${node.number} is overloaded`);
-    await backlog.send(
-      node,
-      this.#waitForDoctor("overloaded", true).then(() => phase()),
-    );
-    journal.count("overloads");
+    const node = longLived !== undefined && journal.counts.floods === 0 ? longLived : site.anyNode();
+    journal.print(`node ${node.number} is flooded with writes`);
+    await flood.sendWrites(node, () => this.#waitForDoctor("overloaded", true), phase);
+    journal.print(`node ${node.number} is flooded with queries`);
+    await flood.sendQueries(node);
+    journal.count("floods");
   }
 
   async changeDefaultPolicy(): Promise<void> {

@@ -13,7 +13,7 @@ import {
 } from "@ringtide/client";
 import { SeededRandom } from "@ringtide/testkit";
 import { succeeded } from "../../../support/backups.ts";
-import { Script, type ScriptOptions } from "../../../support/scripts.ts";
+import { type Finished, Script, type ScriptOptions } from "../../../support/scripts.ts";
 import { atExit } from "../at-exit.ts";
 import { Cluster } from "../cluster.ts";
 import { Namespaces } from "../namespaces.ts";
@@ -32,8 +32,16 @@ const ROOT = { user: "root", password: "the password of root" };
 /** Only a power cut ends this node, so that a leak has all rounds to show. */
 export const LONG_LIVED_NODE = 1;
 
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
 /** The user of line protocol, MQTT, dashboards and live values. */
-export const APP = { user: "app", password: "the-password-of-app" };
+export const APP: Login = { user: "app", password: "the-password-of-app" };
+export const FLOODER: Login = { user: "flooder", password: "the-password-of-flooder" };
+/** Sends one request at a time during a flood. */
+export const BYSTANDER: Login = { user: "bystander", password: "the-password-of-bystander" };
 
 const SETTINGS: Settings = {
   ...SMALL_FILES,
@@ -76,6 +84,8 @@ export class Site {
   readonly receiversFile: string;
   readonly access: AskOptions;
   readonly instruments: Instruments;
+  /** The cluster secret, which a new member needs. */
+  secret: string;
   /** Infinite while the clocks of the members are wrong. */
   clocksRightSinceMs = 0;
   /** The members whose process is ready. Paused and partitioned ones stay listed, so that clients run into them. */
@@ -101,6 +111,7 @@ export class Site {
     this.#journal = journal;
     this.#authority = authority;
     this.#settings = { ...SETTINGS, ...settings };
+    this.secret = this.#settings["internal_secret"] ?? "";
   }
 
   static async create(directory: string, settings: Settings, journal: Journal): Promise<Site> {
@@ -187,7 +198,7 @@ export class Site {
         .join(":"),
     );
     const own = await this.#ownSettings(this.network.hostOf(this.#cluster.nodes.length + 1));
-    const node = await this.#cluster.add({ ...own, seed_nodes: seeds.join() });
+    const node = await this.#cluster.add({ ...own, seed_nodes: seeds.join(), internal_secret: this.secret });
     await this.startMember(node, true);
     return node;
   }
@@ -240,17 +251,22 @@ export class Site {
   async stopProgram(script: Script): Promise<void> {
     this.running.delete(script.child.pid ?? 0);
     script.child.kill("SIGTERM");
-    await this.#requireSuccess(script);
+    await this.requireSuccess(script);
   }
 
   /** Runs a program of `sbin`, which must succeed. */
-  runProgram(file: string, args: readonly string[]): Promise<void> {
-    return this.#requireSuccess(this.#spawn(file, file, args));
+  async runProgram(file: string, args: readonly string[]): Promise<void> {
+    await this.requireSuccess(this.#spawn(file, file, args));
   }
 
-  async #requireSuccess(script: Script): Promise<void> {
+  /** Starts a program of `sbin` that exits by itself, on the machine of a node. */
+  spawnOn(node: NodeProcess, file: string, args: readonly string[]): Script {
+    return this.#spawn(file, file, args, { through: node.spec.command });
+  }
+
+  requireSuccess(script: Script): Promise<Finished> {
     const timer = setTimeout(() => script.child.kill("SIGKILL"), WAIT_LIMIT_MS);
-    await succeeded(script.finished()).finally(() => clearTimeout(timer));
+    return succeeded(script.finished()).finally(() => clearTimeout(timer));
   }
 
   /** Picks a member at random. Taking turns would send each periodic caller to the same few nodes. */
@@ -260,10 +276,11 @@ export class Site {
     return node;
   }
 
-  connect(nodes: readonly NodeProcess[] = this.serving, timeoutMs = 60_000): Promise<Session> {
+  connect(nodes: readonly NodeProcess[] = this.serving, timeoutMs = 60_000, login: Login = ROOT): Promise<Session> {
     if (nodes.length === 0) throw new TransientError("no node is serving");
     return connect({
       ...this.access,
+      ...login,
       addresses: nodes.map(({ rpc }) => rpc),
       openTimeoutMs: 60_000,
       requestTimeoutMs: timeoutMs,

@@ -2,7 +2,7 @@ import type { Session, TabletInput } from "@ringtide/client";
 import { BridgeSender, FIELDS, LineSender, type Row, type Sender, type SenderTarget } from "../protocol-senders.ts";
 import { type Journal, TransientError } from "./journal.ts";
 import { addToWindow, type Points, WINDOW_MS } from "./model.ts";
-import { APP, LONG_LIVED_NODE, type Site } from "./site.ts";
+import { APP, LONG_LIVED_NODE, type Login, type Site } from "./site.ts";
 
 const SENDER_STEP_MS = 100;
 const SENDER_FLUSH_MS = 4000;
@@ -12,10 +12,9 @@ export const EXPIRING_DEVICES = Array.from({ length: 8 }, (_, i) => `${EXPIRING}
 export const EXPIRING_STEP_MS = 100;
 const TEXT_LENGTH = 400;
 const MAX_TABLET_ROWS = 200;
-/** The continuous query includes rows that arrive this late. */
-export const RESAMPLE_MS = 180_000;
 
-export const SUMS_BY_HOST = `CREATE CONTINUOUS QUERY hosts RESAMPLE EVERY 20s FOR ${RESAMPLE_MS}ms BEGIN
+/** A fault delays rows beyond their run, so the query must repair their windows. */
+export const SUMS_BY_HOST = `CREATE CONTINUOUS QUERY hosts RESAMPLE EVERY 20s BEGIN
   SELECT sum(v) INTO root.sums.hosts(v) FROM root.telegraf.s0.** GROUP BY time(${WINDOW_MS}ms) ALIGN BY TAGS(host) END`;
 
 export type TabletRow = Omit<Row, "device">;
@@ -52,7 +51,8 @@ export class Streams {
   readonly #model: Points;
   readonly #journal: Journal;
 
-  constructor(site: Site, session: Session, model: Points, journal: Journal) {
+  /** Three of the five senders use `tokenLogin`, and the others a password. */
+  constructor(site: Site, session: Session, model: Points, journal: Journal, tokenLogin: Login) {
     this.#session = session;
     this.#model = model;
     this.#journal = journal;
@@ -63,14 +63,15 @@ export class Streams {
       flushMs: SENDER_FLUSH_MS,
       timeOf: (index) => this.#startMs + index * SENDER_STEP_MS,
     };
+    const withToken: SenderTarget = { ...target, login: tokenLogin };
     const rate = 1000 / SENDER_STEP_MS;
-    this.#summed = new LineSender(target, 0, rate);
+    this.#summed = new LineSender(withToken, 0, rate);
     this.deletable = new LineSender(target, 1, rate);
     // A node allocates its MQTT tables for its first messages. Late in the run, that would look like a leak.
     const longLived = site.serving.filter(({ number }) => number === LONG_LIVED_NODE);
     const bridges = [
-      new BridgeSender(target, 2, rate, 4),
-      new BridgeSender(target, 3, rate, 5),
+      new BridgeSender(withToken, 2, rate, 4),
+      new BridgeSender(withToken, 3, rate, 5),
       new BridgeSender({ ...target, serving: longLived }, 4, rate, 5),
     ];
     for (const sender of [this.#summed, this.deletable, ...bridges]) this.#recorded.set(sender, 0);

@@ -8,6 +8,10 @@ export class Mirror {
   readonly gaps: Extract<Change, { kind: "gap" }>[] = [];
   readonly #points: Points = new Map();
 
+  get points(): ReadonlyMap<string, ReadonlyMap<bigint, ResultValue>> {
+    return this.#points;
+  }
+
   apply(change: Change): void {
     if (change.kind === "gap") this.gaps.push(change);
     else if (change.kind === "rows")
