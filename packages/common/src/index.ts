@@ -63,7 +63,7 @@ export {
   type SqlValueKind,
 } from "./sql-values.ts";
 export * from "./steps.ts";
-export { decoderFor } from "./text-decoder.ts";
+export { decoderFor, markedEncodingOf } from "./text-decoder.ts";
 export * from "./time.ts";
 export { isTransient } from "./transient.ts";
 export * from "./ttls.ts";

@@ -21,6 +21,7 @@ export function credentialsOf(request: HttpRequest): HttpCredentials {
   const password = request.query.get("p") ?? "";
   if (user !== "" || isToken(password)) return { user, password, isUnreadable: false };
   const authorization = request.header("authorization") ?? "";
+  if (authorization === "") return { user: "", password: "", isUnreadable: false };
   const [, scheme = "", value = ""] = /^(basic|token|bearer) +(.*)$/is.exec(authorization) ?? [];
   const bytes = Buffer.from(value, scheme.toLowerCase() === "basic" ? "base64" : "latin1");
   // Python's clients send Latin-1.
@@ -28,6 +29,6 @@ export function credentialsOf(request: HttpRequest): HttpCredentials {
   const colon = pair.indexOf(":");
   if (colon < 1 && isToken(pair.slice(colon + 1)))
     return { user: "", password: pair.slice(colon + 1), isUnreadable: false };
-  if (colon < 1) return { user: "", password: "", isUnreadable: authorization !== "" };
+  if (colon < 1) return { user: "", password: "", isUnreadable: true };
   return { user: pair.slice(0, colon), password: pair.slice(colon + 1), isUnreadable: false };
 }

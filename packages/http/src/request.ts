@@ -1,5 +1,14 @@
 import type { IncomingMessage } from "node:http";
-import { assert, bytesText, type Clock, Deadline, decoderFor, hasCode, RingtideError, within } from "@ringtide/common";
+import {
+  assert,
+  bytesText,
+  type Clock,
+  Deadline,
+  hasCode,
+  markedEncodingOf,
+  RingtideError,
+  within,
+} from "@ringtide/common";
 import type { BodyBudget } from "./body-budget.ts";
 import { gunzipped } from "./gzip.ts";
 import type { DisconnectProbe } from "./half-close.ts";
@@ -128,8 +137,8 @@ export class IncomingRequest implements HttpRequest {
     this.#bufferedBytes = bytes;
   }
 
-  bytes(maxBytes: number): Promise<Uint8Array> {
-    return this.#whole(maxBytes, false, undefined);
+  async bytes(maxBytes: number): Promise<Uint8Array> {
+    return await this.#whole(maxBytes, false, undefined);
   }
 
   text(maxBytes: number): Promise<string> {
@@ -171,7 +180,8 @@ export class IncomingRequest implements HttpRequest {
   async #text(maxBytes: number, shape: JsonShape | undefined): Promise<string> {
     // Clients of InfluxDB post their queries in the URL, and waiting for an empty body costs a part of a small query.
     if (!this.#hasBody && this.encoding === "identity") return "";
-    const bytes = await this.#whole(maxBytes, true, shape);
+    const whole = this.#whole(maxBytes, true, shape);
+    const bytes = whole instanceof Promise ? await whole : whole;
     try {
       return UTF8.decode(bytes);
     } catch {
@@ -179,16 +189,21 @@ export class IncomingRequest implements HttpRequest {
     }
   }
 
-  async #whole(maxBytes: number, isText: boolean, shape: JsonShape | undefined): Promise<Uint8Array> {
-    if (this.encoding !== "gzip" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of this.#decoded(isText)) {
+  /** A short body usually arrives with its head, and then needs no stream. */
+  #whole(maxBytes: number, isText: boolean, shape: JsonShape | undefined): Uint8Array | Promise<Uint8Array> {
+    const isPlain = this.encoding !== "gzip";
+    if (isPlain && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
+    const keep = (chunk: Uint8Array): Uint8Array => {
       if (this.#bufferedBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
       shape?.check(chunk);
       this.keepAlso(chunk.length);
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks);
+      return chunk;
+    };
+    if (!isPlain || !this.#message.complete) return joinChunks(this.#decoded(isText), keep);
+    this.#beginRead();
+    const body = (this.#message.read() as Uint8Array | null) ?? Buffer.alloc(0);
+    if (isText) checkStartOfText(body);
+    return keep(body);
   }
 
   keepAlso(bytes: number): void {
@@ -218,11 +233,15 @@ export class IncomingRequest implements HttpRequest {
     await within(hold(), clock, MEMORY_WAIT_MS, () => budget.overloaded());
   }
 
-  #decoded(isText: boolean): AsyncIterable<Uint8Array> {
+  #beginRead(): void {
     assert(!this.#isRead, "the body of a request is read only once");
     this.#isRead = true;
-    this.#message.on("readable", this.#wait.wake);
     if (!this.#isReleased) this.#parts.invite?.();
+  }
+
+  #decoded(isText: boolean): AsyncIterable<Uint8Array> {
+    this.#beginRead();
+    this.#message.on("readable", this.#wait.wake);
     return this.encoding === "gzip" ? gunzipped(() => this.#next()) : this.#plain(isText);
   }
 
@@ -246,12 +265,20 @@ export class IncomingRequest implements HttpRequest {
   }
 }
 
+async function joinChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  keep: (chunk: Uint8Array) => Uint8Array,
+): Promise<Uint8Array> {
+  const kept: Uint8Array[] = [];
+  for await (const chunk of chunks) kept.push(keep(chunk));
+  return Buffer.concat(kept);
+}
+
 function checkStartOfText(start: Uint8Array): void {
-  const [first, second] = start;
-  if (first === 0x1f && second === 0x8b)
+  if (start[0] === 0x1f && start[1] === 0x8b)
     throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
   // Windows PowerShell saves files as UTF-16 by default.
-  if (decoderFor(start).encoding !== "utf-8")
+  if (markedEncodingOf(start)?.startsWith("utf-16") === true)
     throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
 }
 
