@@ -160,11 +160,14 @@ function closing<Result, Item>(stream: Steps<Result, Item>): Resumable<Result, I
   return { next: () => stream.return(undefined as Result), throw: (error: unknown) => stream.throw(error) };
 }
 
-type Input<Item> = AsyncIterator<Item> | Iterator<Item>;
+/** An iterator with `poll` passes the items that are ready without a promise, like a `DrivenStream`. */
+type Input<Item> = (AsyncIterator<Item> | Iterator<Item>) & {
+  poll?(): IteratorResult<Item> | Promise<IteratorResult<Item>>;
+};
 
-/** Returns the next item of any iterator, without a promise if it is a `DrivenStream` that has one ready. */
+/** Returns the next item of any iterator, without a promise if it can. */
 export function poll<Item>(items: Input<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> {
-  return items instanceof DrivenStream ? items.poll() : items.next();
+  return items.poll === undefined ? items.next() : items.poll();
 }
 
 /** Ends `forEachItem`, like `break`. */

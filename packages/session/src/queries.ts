@@ -6,6 +6,7 @@ import {
   findPrefix,
   hasCode,
   msText,
+  poll,
   RingtideError,
   supports,
   type Timer,
@@ -147,49 +148,61 @@ interface Turns {
 }
 
 /** Wraps a query's rows so that it holds a concurrency slot only while the client is requesting rows. */
-export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<ColumnBatch> {
-  const { clock, gate, place, time, signal, finish, check, failure } = turns;
-  const batches = rows.batches[Symbol.asyncIterator]();
-  const rest = (handedBytes: number) => {
-    gate.rest(place, rows.bufferedBytes() + handedBytes + REST_BYTES);
-    time.rest();
-  };
-  // A client that is not reading will not fetch the error either, so release the query's resources immediately.
-  signal.addEventListener("abort", () => void batches.return?.().catch(() => undefined), { once: true });
-  const unread = clock.setTimer(FIRST_READ_MS, () => rest(0));
-  const fail = (error: unknown): never => {
-    finish(error);
-    // If the user lost access, the batches have not ended, so close them here.
-    void batches.return?.().catch(() => undefined);
-    throw failure(error);
-  };
-  const deliver = (step: IteratorResult<ColumnBatch>) => {
+export class RowsInTurns implements AsyncIterableIterator<ColumnBatch> {
+  readonly #rows: QueryResult;
+  readonly #batches: AsyncIterator<ColumnBatch>;
+  readonly #turns: Turns;
+  readonly #unread: Timer;
+
+  constructor(rows: QueryResult, turns: Turns) {
+    this.#rows = rows;
+    this.#batches = rows.batches[Symbol.asyncIterator]();
+    this.#turns = turns;
+    this.#unread = turns.clock.setTimer(FIRST_READ_MS, () => this.#rest(0));
+    // A client that is not reading will not fetch the error either, so release the query's resources immediately.
+    turns.signal.addEventListener("abort", () => this.#close());
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<ColumnBatch>> {
+    const { gate, place, time, signal, finish, check, failure } = this.#turns;
+    this.#unread.cancel();
     try {
+      if (signal.aborted || !gate.tryResume(place)) await gate.resume(place, signal);
+      time.work(); // the wait for a slot does not count
+      const polled = poll(this.#batches);
+      const step = polled instanceof Promise ? await polled : polled;
       check();
       if (step.done === true) finish();
-      else rest(passingBytes(step.value));
+      else this.#rest(passingBytes(step.value));
       return step;
     } catch (error) {
-      return fail(error);
+      finish(error);
+      // If the user lost access, the batches have not ended, so close them here.
+      this.#close();
+      throw failure(error);
     }
-  };
-  const read = () => {
-    time.work(); // the wait for a slot does not count
-    return batches.next().then(deliver, fail);
-  };
-  const iterator: AsyncIterator<ColumnBatch> = {
-    next: () => {
-      unread.cancel();
-      return !signal.aborted && gate.tryResume(place) ? read() : gate.resume(place, signal).then(read, fail);
-    },
-    return: async () => {
-      unread.cancel();
-      finish();
-      await batches.return?.();
-      return { done: true, value: undefined };
-    },
-  };
-  return { [Symbol.asyncIterator]: () => iterator };
+  }
+
+  async return(): Promise<IteratorResult<ColumnBatch>> {
+    this.#unread.cancel();
+    this.#turns.finish();
+    await this.#batches.return?.();
+    return { done: true, value: undefined };
+  }
+
+  #rest(handedBytes: number): void {
+    const { gate, place, time } = this.#turns;
+    gate.rest(place, this.#rows.bufferedBytes() + handedBytes + REST_BYTES);
+    time.rest();
+  }
+
+  #close(): void {
+    void this.#batches.return?.().catch(() => undefined);
+  }
 }
 
 /** Statements that show storage groups. */
@@ -291,7 +304,7 @@ export class Queries {
       const { served, fallback } = places;
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal).map(plainNote)];
       const tells = statement.kind === "select" && statement.traces === true;
-      const batches = readInTurns(rows, turns);
+      const batches = new RowsInTurns(rows, turns);
       return { kind: "rows", rows: { ...rows, notes, batches }, served, fallback, ...(tells && { told: rows }) };
     });
   }
@@ -388,7 +401,7 @@ export class Queries {
     const time = this.#timeFor(asked, abort);
     const { deadline } = time;
     const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
-    request.signal.addEventListener("abort", onGone, { once: true });
+    request.signal.addEventListener("abort", onGone);
     const { query, progress, end } = this.#list(asked, abort, deadline);
     let place: QueryPlace | undefined;
     let rows: QueryResult | undefined;
@@ -415,7 +428,7 @@ export class Queries {
         await this.#options.cluster.time.known;
       }
       // If the client disconnects, the listener may never read the rows, so the abort must do the cleanup.
-      abort.signal.addEventListener("abort", () => finish(), { once: true });
+      abort.signal.addEventListener("abort", () => finish());
       const { signal } = abort;
       const traces = isTraced || (statement?.kind === "select" && statement.traces === true);
       const options = { ...this.#settingsFor(session), ...asked.series, now, deadline, signal, traces, progress };

@@ -1,7 +1,7 @@
 import { type Clock, RingtideError, type Timer } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
-import { QueryTime, readInTurns } from "../src/queries.ts";
+import { QueryTime, RowsInTurns } from "../src/queries.ts";
 
 it("rows that arrive after a query was abandoned start no timer, which would keep the query in memory for minutes", () => {
   const timers = new Set<Timer>();
@@ -44,7 +44,7 @@ it("a query whose user loses access releases its resources, even if its client d
     },
     failure: (error: unknown) => error,
   };
-  const rows = readInTurns({ batches, bufferedBytes: () => 0 } as never, turns as never)[Symbol.asyncIterator]();
+  const rows = new RowsInTurns({ batches, bufferedBytes: () => 0 } as never, turns as never);
   await expect(rows.next()).rejects.toMatchObject({ code: "NO_PERMISSION" });
   expect(ended).toEqual(["query", "rows"]);
 });

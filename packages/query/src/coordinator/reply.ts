@@ -4,6 +4,7 @@ import {
   drive,
   type GroupNumber,
   hasCode,
+  poll,
   RingtideError,
   type Steps,
   within,
@@ -27,27 +28,68 @@ import { GroupStream, type StreamingRun } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
 export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
-  const { signal, progress } = run.options;
-  const fail = async (error: unknown): Promise<never> => {
-    await run.close();
-    throwIfAborted(signal);
-    throw asRingtideError(error);
-  };
-  const deliver = (step: IteratorResult<ColumnBatch>) => {
-    if (step.done === true && !run.isRead) return run.close().then(() => step, fail);
+  return new ClosingBatches(run, batches);
+}
+
+type BatchStep = IteratorResult<ColumnBatch>;
+
+class ClosingBatches implements AsyncIterableIterator<ColumnBatch> {
+  readonly #run: QueryRun;
+  readonly #batches: AsyncGenerator<ColumnBatch>;
+
+  constructor(run: QueryRun, batches: AsyncGenerator<ColumnBatch>) {
+    this.#run = run;
+    this.#batches = batches;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** Like `next`, but returns a promise only if the query must wait, or has failed. */
+  poll(): BatchStep | Promise<BatchStep> {
+    const { signal } = this.#run.options;
+    if (signal.aborted) return this.#fail(signal.reason);
+    try {
+      const step = poll(this.#batches);
+      if (!(step instanceof Promise)) return this.#deliver(step);
+      return step.then(
+        (arrived) => this.#deliver(arrived),
+        (error: unknown) => this.#fail(error),
+      );
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  next(): Promise<BatchStep> {
+    return Promise.resolve(this.poll());
+  }
+
+  async return(): Promise<BatchStep> {
+    await this.#run.close();
+    await this.#batches.return(undefined);
+    return { done: true, value: undefined };
+  }
+
+  #deliver(step: BatchStep): BatchStep | Promise<BatchStep> {
+    const run = this.#run;
+    if (step.done === true && !run.isRead)
+      return run.close().then(
+        () => step,
+        (error: unknown) => this.#fail(error),
+      );
+    const { progress } = run.options;
     if (step.done === true) run.release();
     else if (progress !== undefined) progress.rows += step.value.rows;
     return step;
-  };
-  const iterator: AsyncIterator<ColumnBatch> = {
-    next: () => (signal.aborted ? fail(signal.reason) : batches.next().then(deliver, fail)),
-    return: async () => {
-      await run.close();
-      await batches.return(undefined);
-      return { done: true, value: undefined };
-    },
-  };
-  return { [Symbol.asyncIterator]: () => iterator };
+  }
+
+  async #fail(error: unknown): Promise<never> {
+    await this.#run.close();
+    throwIfAborted(this.#run.options.signal);
+    throw asRingtideError(error);
+  }
 }
 
 /** Describes a small result without timestamps. */

@@ -63,25 +63,31 @@ export function formatOf(shape: ResultShape, style: ResultStyle): ResultFormat {
 
 export function textEncoding(shape: ResultShape, style: ResultStyle): ResultEncoding {
   const format = formatOf(shape, style);
-  return {
-    ...format,
-    async *pieces(batches, summary, pacer) {
-      const out = new TextBuffer();
-      out.text(format.head);
-      let rows = 0;
-      for await (const batch of batches) {
-        const writer = format.rowsOf(batch);
-        for (let row = 0; row < batch.rows; ) {
-          row = writer.write(out, row, batch.rows);
-          if (pacer.isDue) await pacer.pace();
-          if (out.isFull) yield out.take();
-        }
-        rows += batch.rows;
-      }
-      out.text(format.end(summary(rows)));
-      return out.take();
-    },
-  };
+  const { contentType, notes, failure, cutsOnFailure } = format;
+  const pieces: ResultEncoding["pieces"] = (batches, summary, pacer) => textPieces(format, batches, summary, pacer);
+  return { contentType, notes, failure, cutsOnFailure, pieces };
+}
+
+async function* textPieces(
+  format: ResultFormat,
+  batches: Batches,
+  summary: (rows: number) => Summary,
+  pacer: Pacer,
+): AsyncGenerator<Uint8Array, Uint8Array> {
+  const out = new TextBuffer();
+  out.text(format.head);
+  let rows = 0;
+  for await (const batch of batches) {
+    const writer = format.rowsOf(batch);
+    for (let row = 0; row < batch.rows; ) {
+      row = writer.write(out, row, batch.rows);
+      if (pacer.isDue) await pacer.pace();
+      if (out.isFull) yield out.take();
+    }
+    rows += batch.rows;
+  }
+  out.text(format.end(summary(rows)));
+  return out.take();
 }
 
 function csvFormat(shape: ResultShape, style: ResultStyle): ResultFormat {

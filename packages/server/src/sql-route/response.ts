@@ -56,7 +56,8 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
     return { status: 200, headers, body: value };
   }
   const { rows } = result;
-  const format = await encodingOf(shapeOf(result), parts.style);
+  const encoding = encodingOf(shapeOf(result), parts.style);
+  const format = encoding instanceof Promise ? await encoding : encoding;
   const notes = () => [
     ...(parts.notesFallback ? fallbackNotes(result) : []),
     ...format.notes(),
@@ -81,9 +82,9 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
 }
 
 /** Only a request for Arrow loads its library. */
-async function encodingOf(shape: ResultShape, style: ResultStyle): Promise<ResultEncoding> {
+function encodingOf(shape: ResultShape, style: ResultStyle): ResultEncoding | Promise<ResultEncoding> {
   return style.format === "arrow"
-    ? (await import("./arrow.ts")).arrowEncoding(shape, style)
+    ? import("./arrow.ts").then(({ arrowEncoding }) => arrowEncoding(shape, style))
     : textEncoding(shape, style);
 }
 
