@@ -33,7 +33,8 @@ export function folded(expression: Expression, clock: Clock): Expression {
       ? { kind: "duration", value: clock.now * nanosPerTick(clock), place }
       : { ...expression, inputs: expression.inputs.map((input) => folded(input, clock)) };
   if (expression.kind !== "binary") return expression;
-  const [left, right] = [folded(expression.left, clock), folded(expression.right, clock)];
+  const left = folded(expression.left, clock);
+  const right = folded(expression.right, clock);
   const value = isLiteral(left) && isLiteral(right) ? resultOf(expression, left, right, clock) : undefined;
   return value ?? { ...expression, left, right };
 }

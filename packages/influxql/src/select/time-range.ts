@@ -28,8 +28,9 @@ export interface SplitWhere {
 
 export function splitWhere(where: Expression | undefined, clock: Clock): SplitWhere {
   if (where === undefined) return { range: ALL, rest: undefined };
-  const { range, rest } = split(folded(withStoredTimes(where, clock), clock), clock);
-  const { from, to } = exactRange(where, clock);
+  const stored = withStoredTimes(where, clock);
+  const { range, rest } = split(folded(stored, clock), clock);
+  const { from, to } = stored === where ? range : exactRange(where, clock);
   if (from === undefined || to === undefined || from > to) return { range, rest };
   // A range within one tick, such as `time >= t AND time < t + 100`, must not become empty.
   const start = truncated(from, clock);
@@ -46,15 +47,19 @@ function truncated(nanos: bigint, clock: Clock): bigint {
   return tickAt(nanos, clock) * nanosPerTick(clock);
 }
 
-/** Truncates the timestamps of a condition as a write does, so that the time of a line finds its point. */
+/** Truncates the timestamps of a condition as a write does, so that the time of a line finds its point. Unchanged parts are shared. */
 function withStoredTimes(condition: Expression, clock: Clock): Expression {
   if (condition.kind !== "binary") return condition;
   const { operator, left, right } = condition;
   if (operator === "and" || operator === "or")
-    return { ...condition, left: withStoredTimes(left, clock), right: withStoredTimes(right, clock) };
+    return withOperands(condition, withStoredTimes(left, clock), withStoredTimes(right, clock));
   if (!isComparison(operator)) return condition;
-  if (isTime(left)) return { ...condition, right: storedTime(right, operator, clock) };
-  return isTime(right) ? { ...condition, left: storedTime(left, FLIPPED[operator], clock) } : condition;
+  if (isTime(left)) return withOperands(condition, left, storedTime(right, operator, clock));
+  return isTime(right) ? withOperands(condition, storedTime(left, FLIPPED[operator], clock), right) : condition;
+}
+
+function withOperands(condition: Binary, left: Expression, right: Expression): Binary {
+  return left === condition.left && right === condition.right ? condition : { ...condition, left, right };
 }
 
 function storedTime(time: Expression, comparison: string, clock: Clock): Expression {
