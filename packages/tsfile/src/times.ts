@@ -166,9 +166,12 @@ export function unionOfTimes(lists: readonly Float64Array[]): Float64Array {
 
 function unionOfTwo(a: Float64Array, b: Float64Array): Float64Array {
   const all = new Float64Array(a.length + b.length);
-  let [atA, atB, count] = [0, 0, 0];
+  let atA = 0;
+  let atB = 0;
+  let count = 0;
   while (atA < a.length && atB < b.length) {
-    const [timeA, timeB] = [a[atA] as number, b[atB] as number];
+    const timeA = a[atA] as number;
+    const timeB = b[atB] as number;
     if (timeA <= timeB) atA++;
     if (timeB <= timeA) atB++;
     all[count++] = Math.min(timeA, timeB);
