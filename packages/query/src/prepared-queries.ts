@@ -3,6 +3,7 @@
 import { preparedKeyOf } from "@ringtide/sql";
 import { mayNeedHints } from "./advice/hints.ts";
 import { runWithNotes } from "./advice/observer.ts";
+import type { QueryStatement } from "./api.ts";
 import type { Binder } from "./bind/binder.ts";
 import type { BoundSelect } from "./bound-select.ts";
 import type { QueryRun } from "./coordinator/reply.ts";
@@ -18,6 +19,12 @@ interface PlannedQuery {
 
 /** The caches of statements bound its size. */
 const PREPARED = new WeakMap<object, { readonly plan: PreparedPlan; readonly needsHints: boolean }>();
+
+/** True if an earlier run of the statement has left a plan. Its paths then have no quotes to resolve. */
+export function isPrepared(statement: QueryStatement): boolean {
+  const key = preparedKeyOf(statement);
+  return key !== undefined && PREPARED.has(key);
+}
 
 /** Returns undefined if the statement must be planned. */
 export function preparedQuery(binder: Binder, run: QueryRun): PlannedQuery | undefined {

@@ -22,7 +22,7 @@ import { addKeyColumns } from "./operators/partition-columns.ts";
 import { watchResult } from "./operators/rounded-inputs.ts";
 import { addWindowEnds } from "./operators/window-ends.ts";
 import { mapBatches } from "./partitions.ts";
-import { planQuery, preparedQuery } from "./prepared-queries.ts";
+import { isPrepared, planQuery, preparedQuery } from "./prepared-queries.ts";
 
 /**
  * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
@@ -34,7 +34,7 @@ export function executeQuery(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  return hasNeedlessQuotes(statement, options)
+  return !isPrepared(statement) && hasNeedlessQuotes(statement, options)
     ? resolveQuotes(statement, cluster, options).then((resolved) => execute(resolved, cluster, options))
     : execute(statement, cluster, options);
 }

@@ -82,12 +82,36 @@ it("follows ALTER, and a series that returns with another type", async () => {
   expect(await at.rows(values)).toEqual(["2 text"]);
 });
 
-it("follows a new TTL", async () => {
+it("follows a new, a changed and a removed TTL", async () => {
   await at.sql("INSERT INTO root.expiring.d(time, v) VALUES (now() - 2h, 1), (now(), 2)");
   const sum = "SELECT sum(v) FROM root.expiring.d WHERE time > 0";
   expect(await repeated(sum)).toEqual(["3"]);
+  await at.sql("SET TTL TO root.expiring 3h");
+  expect(await repeated(sum)).toEqual(["3"]);
   await at.sql("SET TTL TO root.expiring 1h");
   expect(await at.rows(sum)).toEqual(["2"]);
+  await at.sql("SET TTL TO root.expiring.d 3h");
+  expect(await at.rows(sum)).toEqual(["3"]);
+  await at.sql("UNSET TTL TO root.expiring.d");
+  expect(await at.rows(sum)).toEqual(["2"]);
+});
+
+it("finds the fields of each device, although the previous query had the same columns", async () => {
+  await at.sql(
+    "INSERT INTO root.kinds.site:east.a(time, v, w) VALUES (1, 1, 2)",
+    "INSERT INTO root.kinds.site:west.a(time, w) VALUES (1, 4)",
+    "INSERT INTO root.kinds.site:west.b(time, v) VALUES (1, 8)",
+  );
+  const both = (site: string): string => sums("kinds", site).replace("sum(v)", "sum(v), sum(w)");
+  expect(await repeated(both("east"))).toEqual(["0 1 2", "10  "]);
+  expect(await repeated(both("west"))).toEqual(["0 8 4", "10  "]);
+  expect(await at.rows(both("east"))).toEqual(["0 1 2", "10  "]);
+});
+
+it("resolves needless quotes on every run", async () => {
+  await at.sql("INSERT INTO root.quotes.d(time, v) VALUES (1, 1)");
+  const sum = 'SELECT sum(v) FROM root.quotes."d" WHERE time > 0';
+  expect(await repeated(sum)).toEqual(["1"]);
 });
 
 it("looks up again where its windows begin and its values end", async () => {

@@ -75,8 +75,8 @@ const LANGUAGES = {
 
 /** A little above what the queries need. Lower a limit after an improvement. */
 it.each([
-  { language: "SQL", functions: 1240, promises: 69, kibibytes: 228 },
-  { language: "InfluxQL", functions: 1330, promises: 62, kibibytes: 255 },
+  { language: "SQL", functions: 1225, promises: 55, kibibytes: 215 },
+  { language: "InfluxQL", functions: 1315, promises: 57, kibibytes: 238 },
 ] as const)("one series of one host in $language costs little work", async ({ language, ...limits }) => {
   const ask = async (): Promise<void> => {
     for (let run = 0; run < RUNS; run++) {

@@ -1,4 +1,5 @@
 import {
+  ByteCache,
   FOREVER_MS,
   PathPattern,
   type Precision,
@@ -42,6 +43,25 @@ function ttlsOfPatterns(ttls: readonly Ttl[], patterns: readonly string[]): read
     tops.add(isExact && nodes.length > 2 ? parentOf(nodes) : prefixPath);
   }
   return tops.has("root") ? ttls : Array.from(new Set(Array.from(tops).flatMap((top) => ttlsNear(ttls, top))));
+}
+
+const RELEVANT_TTLS_BYTES = 256 * 1024;
+/** By the meta state's list of TTLs, which every change replaces, and then by the patterns of a query. */
+const RELEVANT_TTLS = new WeakMap<readonly Ttl[], ByteCache<readonly Ttl[]>>();
+
+/** Like `ttlsOfPatterns`. The panels of a dashboard repeat their patterns. */
+function cachedTtlsOfPatterns(ttls: readonly Ttl[], patterns: readonly string[]): readonly Ttl[] {
+  let cache = RELEVANT_TTLS.get(ttls);
+  if (cache === undefined) {
+    cache = new ByteCache(RELEVANT_TTLS_BYTES);
+    RELEVANT_TTLS.set(ttls, cache);
+  }
+  const key = JSON.stringify(patterns);
+  const known = cache.get(key);
+  if (known !== undefined) return known;
+  const found = ttlsOfPatterns(ttls, patterns);
+  cache.put(key, found, 8 * found.length);
+  return found;
 }
 
 /** A listed TTL change that has not been undone. */
@@ -93,7 +113,7 @@ export class Expiry {
     const { nowMs } = this;
     const { ttls } = this.#parts.metaState;
     return (patterns) =>
-      nowMs === undefined || ttls.length === 0 ? [] : this.#at(nowMs, ttlsOfPatterns(ttls, patterns));
+      nowMs === undefined || ttls.length === 0 ? [] : this.#at(nowMs, cachedTtlsOfPatterns(ttls, patterns));
   }
 
   /**

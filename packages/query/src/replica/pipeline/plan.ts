@@ -1,9 +1,9 @@
 /* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
 
 import { RingtideError, type Steps, waitFor } from "@ringtide/common";
-import { commonType, DataType, rowNumbers } from "@ringtide/tsfile";
+import { type Column, commonType, DataType, rowNumbers } from "@ringtide/tsfile";
 import { needsAllPoints } from "../../functions/aggregates.ts";
-import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
+import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetItem, SetsOperation } from "../../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../../operators/aggregate-columns.ts";
 import { recordLargeIntegers } from "../../operators/common-type.ts";
 import { levelColumns } from "../../operators/level.ts";
@@ -358,31 +358,27 @@ function* selectSets(context: ReplicaContext, operation: SetsOperation): Steps<S
   const named = fragment.resumed?.series ?? namedSeries(members, operation);
   const columns = SetLayout.of(items, named);
   const layout = columns.columns.map(({ type }) => type);
-  const partialsOf = items[0]?.name && aggregatesOf(items as readonly AggregateItem[], true);
+  const hasPartials = items[0]?.name !== undefined;
   const sendsZeros = operation.isForTagGroups === true && items.some(({ name }) => name === "count");
+  const outputsOf = setOutputsOf(columns, items);
+  const beforeConversion = (values: Column, at: number): void =>
+    recordLargeIntegers(values, columns.columns[at], context.findings);
   const shapeOf = shapeCache((kind) => {
-    // A count travels as DOUBLE, which needs no bigint for each window.
-    const aggregates = partialsOf?.(kind).map((one) =>
-      one.name === "count" ? { ...one, type: DataType.DOUBLE } : one,
-    );
-    const sources = new Map<number, number>();
-    if (aggregates === undefined)
-      for (const { column, series } of columns.inputsOf(kind.series)) sources.set(column, series);
-    for (const [at, { item, name, series }] of aggregates?.entries() ?? []) {
-      const { measurement } = kind.series[series] as ResolvedSeries;
-      sources.set(columns.placeOf({ item, aggregate: name, measurement }), at);
-    }
-    // A series that was created after the query began may have no column.
-    sources.delete(-1);
-    const outputs = Array.from(sources, ([column, source]) => ({ column, source })).sort((a, b) => a.column - b.column);
+    const { aggregates, outputs } = outputsOf(kind);
+    const { series, selected, stored, filter, aligned } = compileShape(context, kind, fragment.predicate);
+    const held = heldInputsOf(fragment, series, hasPartials ? aggregates : undefined);
     return {
-      ...compileShape(context, kind, fragment.predicate),
-      aggregates: aggregates ?? [],
+      series,
+      selected,
+      stored,
+      filter,
+      aligned,
+      aggregates,
       layout,
       outputs,
       sendsZeros,
-      beforeConversion: (values, at) => recordLargeIntegers(values, columns.columns[at], context.findings),
-      held: heldInputsOf(fragment, kind.series, aggregates),
+      beforeConversion,
+      held,
     };
   });
   // The coordinator can skip series of unsuitable types only before the first message.
@@ -400,17 +396,57 @@ function* selectSets(context: ReplicaContext, operation: SetsOperation): Steps<S
     tagOf: (device, key) => tagOfMember(members, device, key),
     encoder: new SetsEncoder(operation, members, layout, context),
   };
-  const isLast =
-    partialsOf === undefined
-      ? fragment.descending && maxRows === 1
-      : windows === undefined && items.every(({ name }) => name === "last_value" || name === "max_time");
+  const isLast = hasPartials
+    ? windows === undefined && items.every(({ name }) => name === "last_value" || name === "max_time")
+    : fragment.descending && maxRows === 1;
   const plan: ReplicaPlan = {
     list,
     shapeOf,
-    aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: sendsZeros, pivot: undefined },
+    aggregation: hasPartials ? { grid: gridOf(fragment), keepsEmptyWindows: sendsZeros, pivot: undefined } : undefined,
     maxPartitionRows: maxRows,
     maxRows: UNLIMITED,
     needsOnlyLast: isLast && fragment.predicate === undefined && fragment.held === undefined,
   };
   return { named, seriesCount: members.seriesCount, plan: () => plan };
+}
+
+type SetOutputs = Pick<PlannedShape, "aggregates" | "outputs">;
+
+/** What each layout was last asked for. It stands for its items, and the next query usually reads the same kind of device. */
+const RECENT_OUTPUTS = new WeakMap<SetLayout, { readonly kind: DeviceKind; readonly outputs: SetOutputs }>();
+/** The cache of layouts does not count these entries, so they must be small. */
+const MAX_RECENT_SERIES = 16;
+
+/** Returns a function for what a kind of device contributes to the columns of tag sets. */
+function setOutputsOf(columns: SetLayout, items: readonly SetItem[]): (kind: DeviceKind) => SetOutputs {
+  let partialsOf: ((kind: DeviceKind) => AggregateColumn[]) | undefined;
+  return (kind) => {
+    const recent = RECENT_OUTPUTS.get(columns);
+    if (recent !== undefined && haveSameSeries(kind, recent.kind)) return recent.outputs;
+    if (items[0]?.name !== undefined) partialsOf ??= aggregatesOf(items as readonly AggregateItem[], true);
+    const outputs = placeOutputs(columns, kind, partialsOf?.(kind));
+    if (kind.series.length <= MAX_RECENT_SERIES) RECENT_OUTPUTS.set(columns, { kind, outputs });
+    return outputs;
+  };
+}
+
+/** Without `partials`, the outputs are the series themselves. */
+function placeOutputs(
+  columns: SetLayout,
+  kind: DeviceKind,
+  partials: readonly AggregateColumn[] | undefined,
+): SetOutputs {
+  // A count travels as DOUBLE, which needs no bigint for each window.
+  const aggregates = partials?.map((one) => (one.name === "count" ? { ...one, type: DataType.DOUBLE } : one)) ?? [];
+  const sources = new Map<number, number>();
+  if (partials === undefined)
+    for (const { column, series } of columns.inputsOf(kind.series)) sources.set(column, series);
+  for (const [at, { item, name, series }] of aggregates.entries()) {
+    const { measurement } = kind.series[series] as ResolvedSeries;
+    sources.set(columns.placeOf({ item, aggregate: name, measurement }), at);
+  }
+  // A series that was created after the query began may have no column.
+  sources.delete(-1);
+  const outputs = Array.from(sources, ([column, source]) => ({ column, source })).sort((a, b) => a.column - b.column);
+  return { aggregates, outputs };
 }
