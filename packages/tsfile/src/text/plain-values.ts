@@ -10,7 +10,6 @@ import { writeNumber } from "../value-texts.ts";
 export const VALUE_BYTES = 48;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-const COMMA = 0x2c;
 const MINUS = 0x2d;
 const POINT = 0x2e;
 const ZERO = 0x30;
@@ -35,34 +34,50 @@ export function writeSmall(view: DataView, start: number, value: number): number
   return start + (word >> 24);
 }
 
+/** The entry for null in a table of `smallFields`. */
+const NULL_FIELD = 1000;
+
+/** Returns the texts of 0 to 999 and of null, each with a comma after it. An entry is two words, and ends with its length. */
+export function smallFields(quote: string, nullText: string): Int32Array {
+  const bytes = new Uint8Array(8 * (NULL_FIELD + 1));
+  for (let entry = 0; entry <= NULL_FIELD; entry++) {
+    const text = entry === NULL_FIELD ? `${nullText},` : `${quote}${entry}${quote},`;
+    for (let at = 0; at < text.length; at++) bytes[8 * entry + at] = text.charCodeAt(at);
+    bytes[8 * entry + 7] = text.length;
+  }
+  return new Int32Array(bytes.buffer);
+}
+
+/** An INT64 column, with the halves of its values. */
+interface Int64Words {
+  readonly words: Int32Array;
+  readonly present: Uint8Array | undefined;
+}
+
 /**
- * Writes a row of several INT64 columns, each value with a comma after it, if all are from 0 to 999. This is most of the
- * text of many fleets, and takes a third less time than choosing a function for each value.
+ * Writes a row of several INT64 columns from a table of `smallFields`, if that has all values. It may overwrite seven more
+ * bytes. This is most of the text of many fleets, and it has no branch on nulls, which the processor could not predict.
  */
 export function writeSmallInt64s(
   view: DataView,
   start: number,
-  columns: readonly Int32Array[],
+  columns: readonly Int64Words[],
   row: number,
-  isQuoted: boolean,
+  fields: Int32Array,
 ): number {
-  const texts = SMALL_NUMBERS;
-  const quoteBytes = isQuoted ? 1 : 0;
-  const separator = isQuoted ? QUOTE | (COMMA << 8) | (QUOTE << 16) : COMMA;
-  const separatorBytes = 1 + 2 * quoteBytes;
-  view.setUint8(start, QUOTE);
-  let end = start + quoteBytes;
+  let end = start;
   for (let at = 0; at < columns.length; at++) {
-    const halves = columns[at] as Int32Array;
-    const low = halves[row << 1] as number;
-    if (halves[(row << 1) + 1] !== 0 || low >>> 0 >= 1000) return start;
-    const word = texts[low] as number;
-    view.setInt32(end, word, true);
-    end = (end + (word >> 24)) | 0;
-    view.setInt32(end, separator, true);
-    end = (end + separatorBytes) | 0;
+    const { words, present } = columns[at] as Int64Words;
+    const mask = present === undefined ? -1 : ((present[row >> 3] as number) << (31 - (row & 7))) >> 31;
+    const low = (words[row << 1] as number) & mask;
+    if (((words[(row << 1) + 1] as number) & mask) !== 0 || low >>> 0 >= NULL_FIELD) return start;
+    const entry = (low | (NULL_FIELD & ~mask)) << 1;
+    const second = fields[entry + 1] as number;
+    view.setInt32(end, fields[entry] as number, true);
+    view.setInt32(end + 4, second, true);
+    end = (end + (second >> 24)) | 0;
   }
-  return end - quoteBytes;
+  return end;
 }
 
 /** Writes a number below 10^9 as nine digits. */

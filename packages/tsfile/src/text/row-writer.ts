@@ -3,6 +3,7 @@
 import { wordsOf } from "../columns.ts";
 import { type Column, type ColumnBatch, DataType } from "../types.ts";
 import {
+  smallFields,
   VALUE_BYTES,
   writeCsvText,
   writeDouble,
@@ -56,6 +57,12 @@ const SAFE_HIGH_HALF = 2 ** 21 - 1;
 /** `fieldOf` takes up to a microsecond, so the caller may pause after this many calls. */
 const FIELDS_PER_STEP = 2048;
 
+const SMALL_FIELDS: Readonly<Record<RowSyntax["form"], Int32Array>> = {
+  csv: smallFields("", ""),
+  jsonLines: smallFields('"', "null"),
+  jsonList: smallFields("", "null"),
+};
+
 const NO_WORDS = new Int32Array(0);
 const NO_DOUBLES = new Float64Array(0);
 const NO_FLOATS = new Float32Array(0);
@@ -74,8 +81,8 @@ class Field {
   offsets: Uint32Array = NO_OFFSETS;
   /** Booleans, texts, or the texts of tags. */
   bytes: DataView = NO_VIEW;
-  /** Set for the first of adjacent INT64 columns without nulls: the `words` of all of them. */
-  adjacent: Int32Array[] | undefined = undefined;
+  /** Set for the first of adjacent INT64 columns: all of them. */
+  adjacent: Field[] | undefined = undefined;
   /** It stands for the columns [first, end) of the batch. */
   readonly first: number;
   readonly end: number;
@@ -134,6 +141,7 @@ export class RowWriter {
     const offsets = this.#offsets;
     const isJson = this.#isJson;
     const isList = this.#isList;
+    const small = SMALL_FIELDS[this.#syntax.form];
     const rowBytes = (fields.length + 2) * VALUE_BYTES;
     const maxFormatted = this.#formattedFields + FIELDS_PER_STEP;
     let row = from;
@@ -150,7 +158,7 @@ export class RowWriter {
         const field = fields[at] as Field;
         const { kind, present, adjacent } = field;
         const start = end;
-        if (adjacent !== undefined) end = writeSmallInt64s(view, start, adjacent, row, kind === QUOTED_INT64);
+        if (adjacent !== undefined) end = writeSmallInt64s(view, start, adjacent, row, small);
         if (adjacent !== undefined && end > start) {
           at += adjacent.length - 1;
           continue;
@@ -244,12 +252,12 @@ function writeInt64(view: DataView, start: number, words: Int32Array, row: numbe
 }
 
 function findAdjacentInt64s(fields: readonly Field[]): void {
-  let adjacent: Int32Array[] | undefined;
+  let adjacent: Field[] | undefined;
   for (const field of fields) {
-    if ((field.kind !== QUOTED_INT64 && field.kind !== INT64) || field.present !== undefined) adjacent = undefined;
-    else if (adjacent !== undefined) adjacent.push(field.words);
+    if (field.kind !== QUOTED_INT64 && field.kind !== INT64) adjacent = undefined;
+    else if (adjacent !== undefined) adjacent.push(field);
     else {
-      adjacent = [field.words];
+      adjacent = [field];
       field.adjacent = adjacent;
     }
   }
