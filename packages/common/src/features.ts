@@ -34,6 +34,8 @@ const FEATURES = {
   tagGroupSets: 7,
   /** A response by tag set names each device once, instead of in each message. */
   numberedDevices: 7,
+  /** The search for the first time of a fleet can end at any point that is early enough. */
+  earlyEnoughTime: 7,
   /** Row batches that are forwarded to a leader have numbers instead of the paths that their stream has carried. */
   numberedPaths: 7,
   /** Data groups report their changes since a position, and keep the horizons before which rows were removed. */

@@ -111,6 +111,11 @@ export interface SetsOperation {
   readonly maxNameBytes?: number;
   /** Offers to keep a copy of the group's table of devices, which then replaces those numbers. Requires `maxNameBytes`. */
   readonly table?: CopiedTable | undefined;
+  /**
+   * For one set whose items are all `min_time`: any point up to this time may take the place of the first, and the other
+   * items may then be null. Requires the feature `earlyEnoughTime`.
+   */
+  readonly earlyEnough?: bigint | undefined;
 }
 
 /** What the coordinator has of a group's table of devices. */

@@ -20,7 +20,6 @@ import { Pass } from "../src/replica/pipeline/pass.ts";
 import { RowBuffer } from "../src/replica/pipeline/row-buffer.ts";
 import { RowKeys } from "../src/replica/pipeline/row-keys.ts";
 import type { FilteredBatch } from "../src/replica/pipeline/shapes.ts";
-import { atOnce } from "../src/work.ts";
 
 const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT } = DataType;
 /** More columns than the null bits of one word. */
@@ -43,7 +42,7 @@ function valueFor({ device, time }: Row, column: number): Value | null {
   const type = LAYOUT[column];
   if (number % 7 === 0) return null;
   if (type === TEXT) return "é".repeat(number % 40);
-  return type === BOOLEAN ? number % 2 === 0 : type === INT64 ? time : number;
+  return type === BOOLEAN ? number % 2 === 0 : type === INT64 ? BigInt.asIntN(64, time - 2n) : number;
 }
 
 /** The rows must have one shape and era. Its first row is in no run. */
@@ -74,6 +73,11 @@ function passOver(partitionOf: Uint32Array, descending: boolean, budget: MemoryB
   return pass;
 }
 
+function sortedResults(buffer: RowBuffer, maxBytes: number): Generator<ResultBatch> {
+  Array.from(buffer.sort());
+  return buffer.results(buffer.rowCount, maxBytes);
+}
+
 function rowsOf(results: Iterable<ResultBatch>): unknown[][] {
   return [...results].flatMap(({ devices, rows, parts }) => {
     const { times, columns } = parts.get(LAYOUT) as FilteredBatch;
@@ -93,6 +97,8 @@ const DEVICES = 40;
 const times = fc.oneof(
   fc.bigInt(0n, 3n),
   fc.bigInt(0n, ERA_SPAN - 1n),
+  fc.bigInt(2n ** 31n - 2n, 2n ** 31n + 4n),
+  fc.bigInt(2n ** 32n - 2n, 2n ** 32n + 4n),
   fc.constantFrom(-1n, 2048n, ERA_SPAN, -(2n ** 63n), 2n ** 63n - 1n),
 );
 const cases = fc.record({
@@ -102,6 +108,8 @@ const cases = fc.record({
     size: "max",
   }),
   partitionSize: fc.constantFrom(1, 2, 7, DEVICES / 2, DEVICES),
+  // INT64 values follow the times, and the store has another format from the first large one on.
+  hasSmallFirst: fc.boolean(),
   kinds: fc.integer({ min: 1, max: SHAPES.length }),
   descending: fc.boolean(),
   maxRows: fc.constantFrom(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1, 3),
@@ -109,26 +117,31 @@ const cases = fc.record({
 });
 
 it("orders rows that arrive in any order by partition, time and device, and keeps what fits in the pass", () => {
-  const property = fc.property(cases, ({ rows, partitionSize, kinds, descending, maxRows, maxBytes }) => {
-    const partitionOf = Uint32Array.from({ length: DEVICES }, (_, device) => device / partitionSize);
-    const shapes = Array.from(partitionOf, (_, device) => SHAPES[device % kinds] as PlannedShape);
-    const byTime = (a: Row, b: Row) => (descending ? -1 : 1) * Number(a.time - b.time);
-    const pass = passOver(partitionOf, descending, new MemoryBudget(maxBytes));
-    const buffer = new RowBuffer(pass, shapes, maxRows);
-    const arriving = Number.isFinite(maxRows) ? rows.toSorted(byTime) : rows;
-    const keyOf = ({ device, time }: Row, at: number) => `${at >> 2} ${device % kinds} ${time >> 52n}`;
-    for (const own of Map.groupBy(arriving, keyOf).values())
-      Array.from(buffer.add(batchOf(own, shapes[own[0]?.device as number] as PlannedShape)));
+  const property = fc.property(
+    cases,
+    ({ rows, partitionSize, hasSmallFirst, kinds, descending, maxRows, maxBytes }) => {
+      const partitionOf = Uint32Array.from({ length: DEVICES }, (_, device) => device / partitionSize);
+      const shapes = Array.from(partitionOf, (_, device) => SHAPES[device % kinds] as PlannedShape);
+      const byTime = (a: Row, b: Row) => (descending ? -1 : 1) * Number(a.time - b.time);
+      const pass = passOver(partitionOf, descending, new MemoryBudget(maxBytes));
+      const buffer = new RowBuffer(pass, shapes, maxRows);
+      const isLarge = ({ time }: Row) => Number(BigInt.asIntN(31, time) !== time);
+      const unordered = hasSmallFirst ? rows.toSorted((a, b) => isLarge(a) - isLarge(b)) : rows;
+      const arriving = Number.isFinite(maxRows) ? rows.toSorted(byTime) : unordered;
+      const keyOf = ({ device, time }: Row, at: number) => `${at >> 2} ${device % kinds} ${time >> 52n}`;
+      for (const own of Map.groupBy(arriving, keyOf).values())
+        Array.from(buffer.add(batchOf(own, shapes[own[0]?.device as number] as PlannedShape)));
 
-    const { from, to } = pass.positions;
-    const inPass = rows.filter(({ device, time }) => device < pass.end && time >= from && time <= to);
-    const sorted = inPass.sort((a, b) => byTime(a, b) || a.device - b.device);
-    const partitions = [...Map.groupBy(sorted, ({ device }) => partitionOf[device] as number)].sort(
-      ([a], [b]) => a - b,
-    );
-    const kept = partitions.flatMap(([, own]) => own.slice(0, maxRows));
-    expect(rowsOf(buffer.results(atOnce(buffer.sort()), 4096))).toEqual(expectedRows(kept, shapes));
-  });
+      const { from, to } = pass.positions;
+      const inPass = rows.filter(({ device, time }) => device < pass.end && time >= from && time <= to);
+      const sorted = inPass.sort((a, b) => byTime(a, b) || a.device - b.device);
+      const partitions = [...Map.groupBy(sorted, ({ device }) => partitionOf[device] as number)].sort(
+        ([a], [b]) => a - b,
+      );
+      const kept = partitions.flatMap(([, own]) => own.slice(0, maxRows));
+      expect(rowsOf(sortedResults(buffer, 4096))).toEqual(expectedRows(kept, shapes));
+    },
+  );
   fc.assert(property, { numRuns: amount(150, 3000) });
 });
 
@@ -140,18 +153,17 @@ it("sorts small and large partitions that take several steps", () => {
   );
   const keys = new RowKeys();
   keys.reserve(count);
-  keys.count = count;
-  for (let row = 0; row < count; row++) {
-    keys.devices[row] = (row * 7919) % partitionOf.length;
-    keys.offsets[row] = ((row * 31) % 1009) * 60_000_001;
-  }
-  const { devices, offsets } = keys;
+  const devices = Uint32Array.from({ length: count }, (_, row) => (row * 7919) % partitionOf.length);
+  const offsets = Float64Array.from({ length: count }, (_, row) => ((row * 31) % 1009) * 60_000_001);
+  for (let row = 0; row < count; row++) keys.add(devices[row] as number, 0, offsets, row);
+  keys.setPlaces(0, 0, 1);
   const partitionAt = (row: number) => partitionOf[devices[row] as number] as number;
   const compare = (a: number, b: number) =>
     partitionAt(a) - partitionAt(b) ||
     (offsets[a] as number) - (offsets[b] as number) ||
     (devices[a] as number) - (devices[b] as number);
-  const order = atOnce(keys.sort(passOver(partitionOf, false, new MemoryBudget(1 << 26)), Number.POSITIVE_INFINITY));
+  Array.from(keys.sort(passOver(partitionOf, false, new MemoryBudget(1 << 26)), Number.POSITIVE_INFINITY));
+  const order = keys.placesOf(0, keys.count);
   expect(order.length).toBe(count);
   expect(order.findIndex((row, at) => at > 0 && compare(order[at - 1] as number, row) >= 0)).toBe(-1);
 });
@@ -161,7 +173,7 @@ function filled(firstTime: bigint, budget = new MemoryBudget(1 << 26)) {
   const rows = Array.from({ length: 1300 }, (_, at) => ({ device: 0, time: firstTime + BigInt(at) }));
   const buffer = new RowBuffer(passOver(Uint32Array.of(0), false, budget), SHAPES, Number.POSITIVE_INFINITY);
   Array.from(buffer.add(batchOf(rows, SHAPES[0] as PlannedShape)));
-  return { results: buffer.results(atOnce(buffer.sort()), 1 << 16), expected: expectedRows(rows, SHAPES) };
+  return { results: sortedResults(buffer, 1 << 16), expected: expectedRows(rows, SHAPES) };
 }
 
 it("passes on no memory that an unfinished query or a result still uses", () => {
@@ -179,7 +191,7 @@ it("charges the whole of its memory, whether that is new or used", () => {
   for (let turn = 0; turn < 2; turn++) {
     const budget = new MemoryBudget(1 << 26);
     Array.from(filled(0n, budget).results);
-    // The keys, words and texts take 36, 291 and about 260 KB.
-    expect(budget.usedBytes).toBeGreaterThanOrEqual((64 + 512 + 256) * 1024);
+    // The keys, words and texts take 42, 260 and about 260 KB.
+    expect(budget.usedBytes).toBeGreaterThanOrEqual((64 + 256 + 256) * 1024);
   }
 });

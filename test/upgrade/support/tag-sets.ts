@@ -33,6 +33,10 @@ const STATEMENTS: readonly (readonly [sql: string, value: number])[] = [
   ["SELECT sum(idle) FROM root.lines.cpu.* ALIGN BY TAGS()", 60],
   ["SELECT sum(idle) INTO root.by_host.cpu(idle) FROM root.lines.cpu.* ALIGN BY TAGS(host)", 24],
   [`SELECT sum(idle) FROM ${HOST} ${RANGE} GROUP BY time(1s)`, 2.5],
+  [
+    "SELECT sum(idle) FROM root.lines.cpu.* WHERE time < 1000 GROUP BY time(1s) ORDER BY TIME DESC LIMIT 1 ALIGN BY TAGS()",
+    60,
+  ],
   [`SELECT idle FROM ${HOST} WHERE pow(idle, 2) < 1`, 0.5],
   ...CALLS.map(([call, value]) => [`SELECT ${call} FROM ${HOST}`, value] as const),
 ];

@@ -19,7 +19,8 @@ export async function completeStatement(written: BoundSelect, context: BindConte
   const { run, runPlan } = context;
   const { rules, options } = run;
   const select = rules.weightsLocf ? bindLocfAggregates(written, options.now) : written;
-  if (!rules.endsWithData || !needsLastPoint(select, options.now)) return await completeSelect(select, context);
+  if (!rules.endsWithData || !needsLastPoint(select, options.now))
+    return await completeSelect(select, { ...context, outermost: select });
   const open = endingAt(select, options.now);
   // Inner queries are built from the end. Without them, the search runs beside that for the first point.
   if (select.input.of !== "series" || needsSplit(open, options))
@@ -58,7 +59,7 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
   if (shape === "pivot") checkTagGroups(select, run.rules);
   let known = times.hasOpenRate(select) ? await times.withRateSpans(select) : select;
   if (shape !== "sets" && (columnLimit !== undefined || columnOffset > 0)) known = await withChosenSeries(known, run);
-  if (known.timeWindows?.kind === "clock") known = await times.withFirstPoint(known);
+  if (known.timeWindows?.kind === "clock") known = await times.withFirstPoint(known, select === context.outermost);
   if (input.of !== "fields") return known;
   const selects: BoundSelect[] = [];
   for (const inner of input.selects) selects.push(await completeSelect(inner, context));

@@ -1,5 +1,6 @@
 /* Runs the preliminary queries for the times that a statement leaves open. */
 
+import { supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callOf, type Expression, formatTimestamp, seriesIn } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
@@ -20,7 +21,8 @@ import { spansOf } from "../operators/held/rate-spans.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { partitioned } from "../partitions.ts";
-import { clockRange, minTimeItems } from "../plan/clock.ts";
+import { maxRowsOf } from "../plan/clauses.ts";
+import { clockRange, endOfEarlierWindow, minTimeItems } from "../plan/clock.ts";
 import { usesHeldValues } from "../plan/held.ts";
 import { aggregatesOf, callsOf, rangeOfResult } from "../plan/outer-query.ts";
 import { planOf } from "../plan/plan.ts";
@@ -34,7 +36,12 @@ export interface BindContext {
   readonly runPlan: RunPlan;
   /** True if GROUP BY time() without an upper bound has too many windows until now. It then ends with the data. */
   readonly endsAtLastPoint: boolean;
+  /** The query whose rows are the result, if its end is known. No other query depends on its range. */
+  readonly outermost?: BoundSelect;
 }
+
+/** With a larger LIMIT, the search for the first point is a small part of the statement. */
+const MAX_LATEST_WINDOWS = 1000;
 
 type Complete = (select: BoundSelect, context: BindContext) => Promise<BoundSelect>;
 
@@ -86,8 +93,8 @@ export class DataTimes {
    * Decides where the windows of GROUP BY time() start. If WHERE has no lower bound, this first queries the time of the
    * first point. If there is none, or the range is empty, the statement returns its columns without rows.
    */
-  async withFirstPoint(select: BoundSelect): Promise<BoundSelect> {
-    if (select.shape === "sets") return await this.#withFirstInputTime(select);
+  async withFirstPoint(select: BoundSelect, isOutermost: boolean): Promise<BoundSelect> {
+    if (select.shape === "sets") return await this.#withFirstInputTime(select, isOutermost);
     const range = clockRange(rangeOf(select, this.#now), this.#now);
     if (isEmptyRange(range)) return withoutRows(select);
     if (range.from !== MIN_TIME) return select;
@@ -136,18 +143,38 @@ export class DataTimes {
   }
 
   /** The rows of InfluxQL's subqueries get their windows even if they precede the range. */
-  async #withFirstInputTime(select: BoundSelect): Promise<BoundSelect> {
+  async #withFirstInputTime(select: BoundSelect, isOutermost = false): Promise<BoundSelect> {
     if (select.timeWindows?.kind !== "clock") return select;
     if (setClockRange(select, this.#now).from !== MIN_TIME && select.input.of !== "fields") return select;
-    return withParameters(select, { firstPoint: await this.#firstInputTime(withoutWindowEnds(select)) });
+    const earlyEnough = isOutermost ? await this.#endOfEarliestRow(select) : undefined;
+    return withParameters(select, { firstPoint: await this.#firstInputTime(withoutWindowEnds(select), earlyEnough) });
+  }
+
+  /**
+   * If the result is the latest windows of one set, whatever their points, returns the last time of the earliest one.
+   * Any point up to then gives the same rows as the first point. Of several sets, those with only older points would be lost.
+   */
+  async #endOfEarliestRow(select: BoundSelect): Promise<bigint | undefined> {
+    const { run } = this.#context;
+    const { timeWindows: clock, descending, partitionBy, input } = select;
+    const count = maxRowsOf(select) ?? Number.POSITIVE_INFINITY;
+    if (!descending || count > MAX_LATEST_WINDOWS || partitionBy.length > 0 || input.of !== "series") return undefined;
+    // The windows of a zone in the clause depend on where they start, and open ones may have to end at the last point.
+    if (clock?.kind !== "clock" || clock.zone !== undefined || hasOpenWindows(select, run.options)) return undefined;
+    if (clock.interval.months > 0 || usesHeldValues(select) || !supports(run.options, "earlyEnoughTime"))
+      return undefined;
+    const { to } = setClockRange(select, this.#now);
+    const end = endOfEarlierWindow(clock, to, count - 1, run.options);
+    if (end <= MIN_TIME) return undefined;
+    return showsLatestWindows(await planOf(withParameters(select, { firstPoint: end }), run)) ? end : undefined;
   }
 
   /** Returns a time before which the input of tag sets has no row, or undefined if it has none at all. */
-  async #firstInputTime(select: BoundSelect): Promise<bigint | undefined> {
+  async #firstInputTime(select: BoundSelect, earlyEnough?: bigint): Promise<bigint | undefined> {
     const { input } = select;
     if (input.of !== "fields") {
       const { from } = rangeOf(select, this.#now);
-      return from === MIN_TIME ? await this.#firstPointOfSets(select) : from;
+      return from === MIN_TIME ? await this.#firstPointOfSets(select, earlyEnough) : from;
     }
     let first: bigint | undefined;
     for (const inner of input.selects) {
@@ -164,10 +191,18 @@ export class DataTimes {
     return grid.count === 0 ? undefined : grid.label(0);
   }
 
-  async #firstPointOfSets(select: BoundSelect): Promise<bigint | undefined> {
+  async #firstPointOfSets(select: BoundSelect, earlyEnough: bigint | undefined): Promise<bigint | undefined> {
     const { run, runPlan } = this.#context;
     const items = minTimeItems(select.items.flatMap(({ expression }) => measurementsIn(expression)));
-    const read = { items, keys: [], descending: false, windows: undefined, maxRows: undefined, reversesSets: false };
+    const read = {
+      items,
+      keys: [],
+      descending: false,
+      windows: undefined,
+      maxRows: undefined,
+      reversesSets: false,
+      earlyEnough,
+    };
     const times = await rangeOfValues(
       await runPlan(run, setRows(this.#withoutHeldFilter(select), read, run)),
       run.pacer,
@@ -208,6 +243,12 @@ export class DataTimes {
       await run.close();
     }
   }
+}
+
+/** True if the replicas compute the windows, and each has a row in the result until LIMIT is reached. */
+function showsLatestWindows({ merge, steps }: Plan): boolean {
+  const isLimited = merge.by === "tag set" && merge.operation.maxRows !== undefined;
+  return isLimited && steps.some((step) => step.kind === "emptyWindows" && step.descending);
 }
 
 function withoutRows(select: BoundSelect): BoundSelect {

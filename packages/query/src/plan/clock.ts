@@ -84,6 +84,14 @@ export function clockWindowAt(clock: GroupByClock, time: bigint, options: Calend
   return monthBoundaries(clock, { from: time, to: time }, options).around(time);
 }
 
+/** Returns the last time of the window that is `count` windows before that of `time`. The interval must have no months. */
+export function endOfEarlierWindow(clock: GroupByClock, time: bigint, count: number, options: CalendarOptions): bigint {
+  const boundaries = new ClockBoundaries(clock, options);
+  let end = time;
+  for (let step = 0; step < count && end > MIN_TIME; step++) end = boundaries.around(end)[0] - 1n;
+  return end;
+}
+
 function beyondTimes(): RingtideError {
   return new RingtideError(
     "TIME_OUT_OF_RANGE",

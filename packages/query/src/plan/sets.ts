@@ -422,6 +422,8 @@ export interface SetRead {
   readonly maxRows: number | undefined;
   /** The sets come in descending order. */
   readonly reversesSets: boolean;
+  /** See `SetsOperation`. */
+  readonly earlyEnough?: bigint | undefined;
 }
 
 /**
@@ -437,7 +439,7 @@ export interface SetRead {
  */
 export function setRows(select: BoundSelect, read: SetRead, context: PlanContext): RowsPlan {
   const { where, parameters } = select;
-  const { keys, windows, maxRows, descending, reversesSets } = read;
+  const { keys, windows, maxRows, descending, reversesSets, earlyEnough } = read;
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
@@ -473,6 +475,7 @@ export function setRows(select: BoundSelect, read: SetRead, context: PlanContext
         maxRows,
         reversesSets,
         keepsEmptySets: false,
+        ...(earlyEnough !== undefined && { earlyEnough }),
       },
     },
     descending,

@@ -367,6 +367,8 @@ const FOR_TAG_GROUPS = 2;
 const NUMBERS_DEVICES = 4;
 /** `table` follows that. */
 const COPIES_TABLE = 8;
+/** `earlyEnough` comes last. */
+const HAS_EARLY_ENOUGH = 16;
 
 function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeList(out, operation.keys, (key) => out.text(key));
@@ -378,15 +380,17 @@ function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
   writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
   writeOptional(out, operation.maxRows, (rows) => out.u53(rows));
   out.u8(operation.reversesSets ? 1 : 0);
-  const { keepsEmptySets, isForTagGroups, maxNameBytes, table } = operation;
+  const { keepsEmptySets, isForTagGroups, maxNameBytes, table, earlyEnough } = operation;
   out.u8(
     (keepsEmptySets ? KEEPS_EMPTY_SETS : 0) +
       (isForTagGroups === true ? FOR_TAG_GROUPS : 0) +
       (maxNameBytes === undefined ? 0 : NUMBERS_DEVICES) +
-      (table === undefined ? 0 : COPIES_TABLE),
+      (table === undefined ? 0 : COPIES_TABLE) +
+      (earlyEnough === undefined ? 0 : HAS_EARLY_ENOUGH),
   );
   if (maxNameBytes !== undefined) out.u53(maxNameBytes);
   if (table !== undefined) out.u53(table.id).u32(table.count).u53(table.roomBytes);
+  if (earlyEnough !== undefined) out.i64(earlyEnough);
 }
 
 function readSetsOperation(input: ByteReader): SetsOperation {
@@ -414,6 +418,7 @@ function readSetsOperation(input: ByteReader): SetsOperation {
     ...((flags & FOR_TAG_GROUPS) !== 0 && { isForTagGroups: true }),
     ...((flags & NUMBERS_DEVICES) !== 0 && { maxNameBytes: input.u53() }),
     ...((flags & COPIES_TABLE) !== 0 && { table: { id: input.u53(), count: input.u32(), roomBytes: input.u53() } }),
+    ...((flags & HAS_EARLY_ENOUGH) !== 0 && { earlyEnough: input.i64() }),
   };
 }
 

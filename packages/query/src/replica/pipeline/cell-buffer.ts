@@ -7,13 +7,13 @@ import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
 import { isUndivided, type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
 import type { Work } from "../../work.ts";
 import type { PlannedShape } from "./model.ts";
-import { distinctShapes } from "./shapes.ts";
+import { type ByDevice, distinctShapes } from "./shapes.ts";
 
 export type AggregatedShape = Omit<PlannedShape, "layout" | "outputs">;
 
 /** For each device of a scan, its shape and the partition whose cells get its rows. */
 export interface CellOwners {
-  readonly shapes: readonly AggregatedShape[];
+  readonly shapes: ByDevice<AggregatedShape>;
   readonly partitionOf: Uint32Array;
   /** The number of partitions that the devices have. */
   readonly partitions: number;
@@ -70,14 +70,14 @@ export class CellBuffer {
     const statistics: ScanRequest["statistics"] = {
       isOneWindow,
       takesSeries: (device, series) =>
-        this.aggregationOf(shapes[device] as AggregatedShape).accumulators.takesStatistics(series),
+        this.aggregationOf(shapes.at(device) as AggregatedShape).accumulators.takesStatistics(series),
       takesSpan: (base, first, last) => isOneWindow || isUndivided(this.grid, base, first, last),
       needsValues: () => this.aggregations.values().some(({ accumulators }) => accumulators.keepsValues),
     };
     // Aligned devices are one partition, which is always needed.
-    if (shapes[0]?.aligned !== undefined) return { statistics };
+    if (shapes.at(0)?.aligned !== undefined) return { statistics };
     const needsPack: ScanRequest["needsPack"] = (device, statisticsOf, base, first, last) =>
-      this.#mayChange(shapes[device] as AggregatedShape, partitionOf[device] as number, statisticsOf, {
+      this.#mayChange(shapes.at(device) as AggregatedShape, partitionOf[device] as number, statisticsOf, {
         base,
         first,
         last,
@@ -118,7 +118,7 @@ export class CellBuffer {
     if (batch.kind === "statistics") {
       let steps = 0;
       for (const { device, series, base, statistics } of batch.entries) {
-        this.change(shapes[device] as AggregatedShape, (aggregation) =>
+        this.change(shapes.at(device) as AggregatedShape, (aggregation) =>
           aggregation.updateFromStatistics(partitionOf[device] as number, series, base, statistics),
         );
         if (++steps % STATISTICS_PER_STEP === 0) yield;
@@ -126,7 +126,7 @@ export class CellBuffer {
       return yield;
     }
     const { runs, times } = batch;
-    const shape = shapes[runs.ids[0] as number] as AggregatedShape;
+    const shape = shapes.at(runs.ids[0] as number) as AggregatedShape;
     const aggregation = this.aggregationOf(shape);
     if (this.#runs.length < 3 * runs.count) this.#runs = new Uint32Array(3 * runs.count);
     // State that can be merged does not depend on which series a row is of.

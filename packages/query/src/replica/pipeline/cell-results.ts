@@ -18,7 +18,7 @@ import type { DeviceKind } from "../device-kinds.ts";
 import type { CellBuffer } from "./cell-buffer.ts";
 import type { Layout, Pivot, PlannedShape, ReplicaPlan, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
-import { distinctShapes } from "./shapes.ts";
+import { type ByDevice, distinctShapes } from "./shapes.ts";
 
 /** The maximum values of a batch with a column for each series, which is a few milliseconds of work. */
 const MAX_PIVOT_VALUES = 65_536;
@@ -115,7 +115,7 @@ export interface WindowRowOptions {
 export function* partitionedResults(
   buffer: CellBuffer,
   { list: { starts }, first, partition: firstPartition, endPartition, descending }: Pass,
-  shapes: readonly PlannedShape[],
+  shapes: ByDevice<PlannedShape>,
   { keepsEmptyWindows, maxPartitionRows, maxBatchBytes }: WindowRowOptions,
 ): Generator<ResultBatch> {
   const { grid, bounds } = buffer;
@@ -131,7 +131,7 @@ export function* partitionedResults(
     const end = (starts[partition + 1] as number) - first;
     const own =
       only ??
-      (end === device - first + 1 ? [shapes[end - 1] as PlannedShape] : distinctShapes(shapes, device - first, end));
+      (end === device - first + 1 ? [shapes.at(end - 1) as PlannedShape] : distinctShapes(shapes, device - first, end));
     const firstKey = endKey;
     while (keys !== undefined && endKey < keys.length && (keys[endKey] as number) < (partition + 1) * grid.count)
       endKey++;

@@ -21,18 +21,19 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
 import type { Work } from "../../work.ts";
-import { rowsAt } from "../row-lists.ts";
 import type { Layout, PlannedShape, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
 import { KEY_BYTES, RowKeys } from "./row-keys.ts";
 import { RowFormat, type RowSource, RowStore } from "./row-store.ts";
-import { type FilteredBatch, rowsInRuns } from "./shapes.ts";
+import { type ByDevice, type FilteredBatch, rowsInRuns } from "./shapes.ts";
 
 /** After a compaction, the rows take at most this share of their memory. */
 const KEPT_SHARE = 2 / 3;
 /** Rows beyond the limit of their partition may grow to this number before they are dropped. */
 const SURPLUS_ROWS = 16_384;
 const VALUE_BYTES = 8;
+/** If a batch has room for this many of the largest rows, their own sizes are not looked up. */
+const MIN_UNMEASURED_ROWS = 1024;
 
 /** The rows of a batch that `add` takes. It is used without a pause, so all queries share it. */
 let takenRows = new Uint32Array(0);
@@ -42,19 +43,23 @@ const ALL_ROWS = rowNumbers(0, MAX_ROWS);
 /** Devices are numbered from the first one of the pass, except in the results. */
 export class RowBuffer {
   readonly #pass: Pass;
-  readonly #shapes: readonly PlannedShape[];
+  readonly #shapes: ByDevice<PlannedShape>;
   readonly #maxPartitionRows: number;
   /** With a limit, the rows that each device has added. */
   readonly #addedRows: Float64Array | undefined;
   readonly #keys = new RowKeys();
   readonly #store = new RowStore();
+  /** The narrow format of the nth shape is at 2n, and its wide one follows. */
   readonly #formats: RowFormat[] = [];
-  readonly #formatOfShape = new Map<PlannedShape, RowFormat>();
-  /** The number of each device's format. Undefined while there is only one. */
-  #formatNumbers: Uint32Array | undefined;
+  readonly #numberOfShape = new Map<PlannedShape, number>();
+  /** The number of each device's shape. Undefined while there is only one. */
+  #shapeNumbers: Uint32Array | undefined;
+  /** Rows are narrow until one has an INT64 that needs both words. This is the place of that batch. */
+  #wideFrom = Number.POSITIVE_INFINITY;
+  #hasSeveralEras = false;
 
   /** With a limit, the rows of each device must arrive in the order of the result. */
-  constructor(pass: Pass, shapes: readonly PlannedShape[], maxPartitionRows: number) {
+  constructor(pass: Pass, shapes: ByDevice<PlannedShape>, maxPartitionRows: number) {
     this.#pass = pass;
     this.#shapes = shapes;
     this.#maxPartitionRows = maxPartitionRows;
@@ -72,29 +77,36 @@ export class RowBuffer {
     const first = keys.count;
     const rows = this.#addKeys(batch);
     if (rows.length === 0) return;
-    const format = this.#formatFor(batch.runs);
-    const columns = outputsOfRows(batch, rows, format.shape);
-    const place = this.#store.add(format, columns.values, columns.rows);
-    fillPlaces(keys.places, first, keys.count, place, format.width);
+    const number = this.#shapeNumberOf(batch.runs);
+    const narrow = this.#formats[2 * number] as RowFormat;
+    const columns = outputsOfRows(batch, rows, narrow.shape);
+    const place = this.#store.nextPlace;
+    if (place < this.#wideFrom && !this.#store.add(narrow, columns.values, columns.rows)) this.#wideFrom = place;
+    const format = this.#formatAt(number, place);
+    if (format !== narrow) this.#store.add(format, columns.values, columns.rows);
+    keys.setPlaces(first, place, format.width);
 
     const maxRows = 2 * (pass.endPartition - pass.partition) * this.#maxPartitionRows + SURPLUS_ROWS;
     if (this.#sizeBytes > pass.maxBytes || keys.count > maxRows) yield* this.#compact();
     pass.charge(this.#sizeBytes, "select fewer measurements", keys.capacityBytes + this.#store.capacityBytes);
   }
 
-  /** Returns the rows of the result in order: by partition, time and device, up to the limit of each partition. */
-  sort(): Work<Uint32Array> {
+  /** Orders the rows by partition, time and device, up to the limit of each partition. */
+  sort(): Work<void> {
     return this.#keys.sort(this.#pass, this.#maxPartitionRows);
   }
 
-  /** Yields copies of these rows in batches of about `maxBytes`. The buffer's memory then passes to other queries. */
-  *results(order: Uint32Array, maxBytes: number): Generator<ResultBatch> {
+  get rowCount(): number {
+    return this.#keys.count;
+  }
+
+  /** Yields copies of the first sorted rows in batches of about `maxBytes`. The buffer's memory then passes to other queries. */
+  *results(count: number, maxBytes: number): Generator<ResultBatch> {
     try {
-      for (let from = 0; from < order.length; ) {
-        const candidates = order.subarray(from, from + MAX_ROWS);
-        const rows = candidates.subarray(0, this.#rowsInBatch(candidates, maxBytes));
-        yield this.#batchOf(rows);
-        from += rows.length;
+      for (let from = 0; from < count; ) {
+        const to = this.#endOfBatch(from, Math.min(count, from + MAX_ROWS), maxBytes);
+        yield this.#batchOf(from, to);
+        from = to;
       }
     } finally {
       this.#keys.release();
@@ -106,26 +118,29 @@ export class RowBuffer {
     return KEY_BYTES * this.#keys.count + this.#store.sizeBytes;
   }
 
-  /** Returns the format of the devices of these runs, and remembers it for them. */
-  #formatFor({ count, ids }: Runs): RowFormat {
-    const shape = this.#shapes[ids[0] as number] as PlannedShape;
-    let format = this.#formatOfShape.get(shape);
-    if (format === undefined) {
-      format = new RowFormat(this.#formats.length, shape);
-      this.#formats.push(format);
-      this.#formatOfShape.set(shape, format);
+  /** Returns the number of the shape of these runs, and remembers it for their devices. */
+  #shapeNumberOf({ count, ids }: Runs): number {
+    const shape = this.#shapes.at(ids[0] as number) as PlannedShape;
+    let number = this.#numberOfShape.get(shape);
+    if (number === undefined) {
+      number = this.#numberOfShape.size;
+      this.#numberOfShape.set(shape, number);
+      this.#formats.push(new RowFormat(2 * number, shape, true), new RowFormat(2 * number + 1, shape, false));
     }
-    if (format.number === 0) return format;
-    this.#formatNumbers ??= new Uint32Array(this.#shapes.length);
-    for (let run = 0; run < count; run++) this.#formatNumbers[ids[run] as number] = format.number;
-    return format;
+    if (number === 0) return number;
+    this.#shapeNumbers ??= new Uint32Array(this.#shapes.length);
+    for (let run = 0; run < count; run++) this.#shapeNumbers[ids[run] as number] = number;
+    return number;
+  }
+
+  #formatAt(shapeNumber: number, place: number): RowFormat {
+    return this.#formats[2 * shapeNumber + (place < this.#wideFrom ? 0 : 1)] as RowFormat;
   }
 
   #formatOfRow(row: number): RowFormat {
-    const numbers = this.#formatNumbers;
-    return this.#formats[
-      numbers === undefined ? 0 : (numbers[this.#keys.devices[row] as number] as number)
-    ] as RowFormat;
+    const numbers = this.#shapeNumbers;
+    const keys = this.#keys;
+    return this.#formatAt(numbers === undefined ? 0 : (numbers[keys.deviceOf(row)] as number), keys.placeOf(row));
   }
 
   /** Records the device and time of the rows that the pass needs, and returns their numbers in the batch. */
@@ -135,7 +150,7 @@ export class RowBuffer {
     keys.reserve(maxRows);
     if (takenRows.length < maxRows) takenRows = new Uint32Array(maxRows);
     const taken = takenRows;
-    const { count: first, devices, offsets: times } = keys;
+    const era = Number(base / ERA_SPAN);
     // The pass may have been narrowed since the scan began.
     const earliest = clampedOffset(base, this.#pass.positions.from);
     const latest = clampedOffset(base, this.#pass.positions.to);
@@ -158,93 +173,87 @@ export class RowBuffer {
           if (addedRows !== undefined) addedRows[device] = this.#maxPartitionRows;
           continue;
         }
-        devices[first + count] = device;
-        times[first + count] = offset;
+        keys.add(device, era, offsets, row);
         taken[count++] = row;
       }
     }
-    const era = Number(base / ERA_SPAN);
-    keys.eras.fill(era, first, first + count);
-    keys.hasSeveralEras ||= count > 0 && era !== keys.eras[0];
-    keys.count += count;
+    this.#hasSeveralEras ||= count > 0 && era !== keys.eraOf(0);
     return taken.subarray(0, count);
   }
 
-  /** How many of these rows are in the era of the first, and fill a batch. */
-  #rowsInBatch(order: Uint32Array, maxBytes: number): number {
-    const { eras, hasSeveralEras } = this.#keys;
-    const first = order[0] as number;
-    const areAlike = this.#formats.length === 1 && this.#formatOfRow(first).textWords.length === 0;
-    if (areAlike && !hasSeveralEras) return Math.ceil(maxBytes / this.#bytesInResult(first));
-    let count = 0;
-    for (let bytes = 0; count < order.length && bytes < maxBytes; count++) {
-      const row = order[count] as number;
-      if (hasSeveralEras && eras[row] !== eras[first]) break;
-      bytes += this.#bytesInResult(row);
+  /** Returns the end of the rows among [from, end) that are in the era of the first, and fill a batch. */
+  #endOfBatch(from: number, end: number, maxBytes: number): number {
+    const keys = this.#keys;
+    const store = this.#store;
+    const unmeasured = Math.ceil(maxBytes / (KEY_BYTES + VALUE_BYTES * store.maxColumns + store.maxTextBytes));
+    if (!this.#hasSeveralEras && unmeasured >= MIN_UNMEASURED_ROWS) return Math.min(end, from + unmeasured);
+    const era = keys.eraOf(from);
+    let row = from;
+    for (let bytes = 0; row < end && bytes < maxBytes && keys.eraOf(row) === era; row++) {
+      const format = this.#formatOfRow(row);
+      bytes += KEY_BYTES + VALUE_BYTES * format.shape.layout.length + store.textBytesOf(format, keys.placeOf(row));
     }
-    return count;
-  }
-
-  #bytesInResult(row: number): number {
-    const { layout, outputs } = this.#formatOfRow(row).shape;
-    return this.#bytesOf(row) + VALUE_BYTES * (layout.length - outputs.length);
+    return row;
   }
 
   #bytesOf(row: number): number {
-    return KEY_BYTES + this.#store.bytesOf(this.#formatOfRow(row), this.#keys.places[row] as number);
+    const format = this.#formatOfRow(row);
+    return KEY_BYTES + 4 * format.width + this.#store.textBytesOf(format, this.#keys.placeOf(row));
   }
 
-  #batchOf(order: Uint32Array): ResultBatch {
-    const keys = this.#keys;
-    const base = BigInt(keys.eras[order[0] as number] as number) * ERA_SPAN;
-    const deviceOfRow = rowsAt(keys.devices, order);
+  #batchOf(from: number, to: number): ResultBatch {
+    const times = this.#keys.timesOf(from, to);
     const parts = new Map<Layout, ColumnBatch>();
-    for (const [layout, { rows, sources }] of this.#partsOf(order, deviceOfRow)) {
+    for (const [layout, { rows, sources }] of this.#partsOf(from, to)) {
       const columns = this.#store.gather(layout, sources, rows.length);
-      parts.set(layout, { rows: rows.length, times: takeTimes({ base, offsets: keys.offsets }, rows), columns });
+      const own = rows.length === to - from ? times : takeTimes(times, rows);
+      parts.set(layout, { rows: rows.length, times: own, columns });
     }
-    const { devices, rows } = runsOf(deviceOfRow, this.#pass.first);
+    const { devices, rows } = runsOf(this.#keys, from, to, this.#pass.first);
     return { devices, rows, parts, isCopy: true };
   }
 
   /** Groups rows by their layout, and those of a layout by their format. */
-  #partsOf(order: Uint32Array, deviceOfRow: Uint32Array): Iterable<readonly [Layout, Part]> {
-    const places = rowsAt(this.#keys.places, order);
-    if (this.#formatNumbers !== undefined)
-      return partsByFormat(order, places, rowsAt(this.#formatNumbers, deviceOfRow), this.#formats);
-    const format = this.#formats[0] as RowFormat;
-    const source = { format, places, targets: ALL_ROWS.subarray(0, order.length) };
-    return [[format.shape.layout, { rows: order, sources: [source] }]];
+  #partsOf(from: number, to: number): Iterable<readonly [Layout, Part]> {
+    const places = this.#keys.placesOf(from, to);
+    if (this.#shapeNumbers === undefined && (this.#wideFrom === 0 || this.#wideFrom >= this.#store.nextPlace)) {
+      const format = this.#formatOfRow(from);
+      const rows = ALL_ROWS.subarray(0, places.length);
+      return [[format.shape.layout, { rows, sources: [{ format, places, targets: rows }] }]];
+    }
+    const numbers = new Uint32Array(places.length);
+    for (let row = from; row < to; row++) numbers[row - from] = this.#formatOfRow(row).number;
+    return partsByFormat(places, numbers, this.#formats);
   }
 
   /** Drops the rows beyond the limits. If that does not free enough memory, it also ends the pass earlier. */
   *#compact(): Work<void> {
     const pass = this.#pass;
     const keys = this.#keys;
-    const order = yield* this.sort();
+    yield* this.sort();
+    const sorted = keys.count;
     let count = 0;
-    for (let bytes = 0; count < order.length && bytes <= KEPT_SHARE * pass.maxBytes; count++)
-      bytes += this.#bytesOf(order[count] as number);
-    const next = order[count];
-    if (next !== undefined) {
-      pass.endBeforeRow(pass.first + (keys.devices[next] as number), this.#timeOf(next));
-      count = firstWhere(0, count, (at) => !this.#isInPass(order[at] as number));
+    for (let bytes = 0; count < sorted && bytes <= KEPT_SHARE * pass.maxBytes; count++) bytes += this.#bytesOf(count);
+    if (count < sorted) {
+      pass.endBeforeRow(pass.first + keys.deviceOf(count), keys.timeOf(count));
+      count = firstWhere(0, count, (row) => !this.#isInPass(row));
     }
     yield;
     // In the order of their arrival, the rows can move in place.
-    keys.keep(order.subarray(0, count).sort());
+    keys.count = count;
+    yield* keys.sortByPlace();
     yield;
-    this.#store.keep(keys.places.subarray(0, count), (row) => this.#formatOfRow(row));
+    const places = keys.placesOf(0, count);
+    const narrowRows = firstWhere(0, count, (row) => keys.placeOf(row) >= this.#wideFrom);
+    this.#store.keep(places, (row) => this.#formatOfRow(row));
+    for (let row = 0; row < count; row++) keys.setPlace(row, places[row] as number);
+    if (Number.isFinite(this.#wideFrom)) this.#wideFrom = places[narrowRows] ?? this.#store.nextPlace;
   }
 
   #isInPass(row: number): boolean {
     const { first, end, positions } = this.#pass;
-    const time = this.#timeOf(row);
-    return first + (this.#keys.devices[row] as number) < end && time >= positions.from && time <= positions.to;
-  }
-
-  #timeOf(row: number): bigint {
-    return BigInt(this.#keys.eras[row] as number) * ERA_SPAN + BigInt(this.#keys.offsets[row] as number);
+    const time = this.#keys.timeOf(row);
+    return first + this.#keys.deviceOf(row) < end && time >= positions.from && time <= positions.to;
   }
 }
 
@@ -263,9 +272,8 @@ interface GrowingSource extends RowSource {
   count: number;
 }
 
-/** `places` and `numbers` have the place and the number of the format for each row of `order`. */
+/** `places` and `numbers` have the place and the number of the format for each row of a batch. */
 function partsByFormat(
-  order: Uint32Array,
   places: Uint32Array,
   numbers: Uint32Array,
   formats: readonly RowFormat[],
@@ -295,22 +303,18 @@ function partsByFormat(
     const { part, source } = ofFormats[numbers[at] as number] as (typeof ofFormats)[number];
     source.places[source.count] = places[at] as number;
     source.targets[source.count++] = part.count;
-    part.rows[part.count++] = order[at] as number;
+    part.rows[part.count++] = at;
   }
   return parts;
 }
 
-function fillPlaces(places: Uint32Array, from: number, to: number, first: number, width: number): void {
-  for (let row = from, place = first; row < to; row++, place += width) places[row] = place;
-}
-
 /** Joins consecutive rows of one device. */
-function runsOf(deviceOfRow: Uint32Array, first: number): Pick<ResultBatch, "devices" | "rows"> {
-  const devices = new Uint32Array(deviceOfRow.length);
-  const rows = new Uint32Array(deviceOfRow.length);
+function runsOf(keys: RowKeys, from: number, to: number, first: number): Pick<ResultBatch, "devices" | "rows"> {
+  const devices = new Uint32Array(to - from);
+  const rows = new Uint32Array(to - from);
   let last = -1;
-  for (let at = 0; at < deviceOfRow.length; at++) {
-    const device = first + (deviceOfRow[at] as number);
+  for (let row = from; row < to; row++) {
+    const device = first + keys.deviceOf(row);
     if (last < 0 || devices[last] !== device) devices[++last] = device;
     (rows[last] as number)++;
   }

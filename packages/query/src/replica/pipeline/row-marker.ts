@@ -3,7 +3,7 @@
 import type { ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
 import { type Column, columnAt, DataType, hasFullColumn } from "@ringtide/tsfile";
 import type { Fragment } from "../../model.ts";
-import type { Shape } from "./shapes.ts";
+import type { ByDevice, Shape } from "./shapes.ts";
 
 type StatisticsUse = NonNullable<ScanRequest["statistics"]>;
 
@@ -16,10 +16,10 @@ export function forRowMarker(use: StatisticsUse, { operation, patterns, pathTags
 /** Where series arrive separately, the marker gets the points of all. To be counted, it gets only those of the first. */
 export async function* addRowMarker(
   batches: AsyncIterable<ScanBatch | StatisticsBatch>,
-  shapes: readonly Shape[],
+  shapes: ByDevice<Shape>,
   use: StatisticsUse | undefined,
 ): AsyncGenerator<ScanBatch | StatisticsBatch> {
-  const markerOf = (device: number): number => (shapes[device] as Shape).selected - 1;
+  const markerOf = (device: number): number => (shapes.at(device) as Shape).selected - 1;
   const marks = (series: number): boolean => series === 0 || use?.countsRows !== true;
   for await (const batch of batches) {
     if (batch.kind === "statistics") {

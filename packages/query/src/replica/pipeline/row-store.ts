@@ -27,12 +27,13 @@ const CACHED_ROWS = 128;
 
 /**
  * How the rows of one shape are stored in 32-bit words: a bit for each output that is null, and then the outputs. A text
- * is its start among the store's texts, and its length.
+ * is its start among the store's texts, and its length. An INT64 of a *narrow* format is only its low word.
  */
 export class RowFormat {
   /** Its position among the formats of a buffer. */
   readonly number: number;
   readonly shape: PlannedShape;
+  readonly isNarrow: boolean;
   readonly width: number;
   /** The first word of each output, and those of the texts among them. */
   readonly words: readonly number[];
@@ -40,7 +41,7 @@ export class RowFormat {
   /** For each output, whether it is null in any row so far. */
   readonly hasNulls: boolean[];
 
-  constructor(number: number, shape: PlannedShape) {
+  constructor(number: number, shape: PlannedShape, isNarrow: boolean) {
     const words: number[] = [];
     const textWords: number[] = [];
     let width = (shape.outputs.length + 31) >> 5;
@@ -48,10 +49,11 @@ export class RowFormat {
       const type = storedType(shape.layout[column] as SeriesType);
       words.push(width);
       if (isBytesType(type)) textWords.push(width);
-      width += isBytesType(type) || widthOf(type) === 8 ? 2 : 1;
+      width += isBytesType(type) || (widthOf(type) === 8 && !(isNarrow && type === DataType.INT64)) ? 2 : 1;
     }
     this.number = number;
     this.shape = shape;
+    this.isNarrow = isNarrow;
     this.width = width;
     this.words = words;
     this.textWords = textWords;
@@ -68,6 +70,10 @@ export interface RowSource {
 
 /** A row's *place* is its first word. */
 export class RowStore {
+  /** Upper bounds for all rows so far: the columns of their layout, and the bytes of their texts. */
+  maxColumns = 0;
+  maxTextBytes = 0;
+  #longestText = 0;
   #words = new Int32Array(NO_MEMORY);
   #usedWords = 0;
   #texts = new DataView(NO_MEMORY);
@@ -81,28 +87,40 @@ export class RowStore {
     return this.#words.byteLength + this.#texts.byteLength;
   }
 
-  /** Copies these rows of the format's outputs, and returns the place of the first. The others follow it directly. */
-  add(format: RowFormat, columns: readonly Column[], rows: Uint32Array): number {
-    const { width } = format;
+  get nextPlace(): number {
+    return this.#usedWords;
+  }
+
+  /** Copies these rows of the format's outputs to `nextPlace`. Adds nothing and returns false if the format is too narrow. */
+  add(format: RowFormat, columns: readonly Column[], rows: Uint32Array): boolean {
+    const { width, textWords, shape } = format;
     const first = this.#usedWords;
+    const textBytes = this.#usedTextBytes;
     this.#reserveWords(rows.length * width);
     const values = columns.map((column) =>
       hasBytes(column) || column.type === DataType.BOOLEAN ? undefined : wordsOf(column.values),
     );
-    for (let from = 0; from < rows.length; from += CACHED_ROWS)
-      this.#addRows(format, columns, values, rows.subarray(from, from + CACHED_ROWS), first + from * width);
-    return first;
+    for (let from = 0; from < rows.length; from += CACHED_ROWS) {
+      if (this.#addRows(format, columns, values, rows.subarray(from, from + CACHED_ROWS), first + from * width))
+        continue;
+      this.#usedWords = first;
+      this.#usedTextBytes = textBytes;
+      return false;
+    }
+    this.maxColumns = Math.max(this.maxColumns, shape.layout.length);
+    this.maxTextBytes = Math.max(this.maxTextBytes, textWords.length * this.#longestText);
+    return true;
   }
 
-  /** `values` has the words of the columns of numbers. */
+  /** `values` has the words of the columns of numbers. Returns false if the format is too narrow. */
   #addRows(
     format: RowFormat,
     columns: readonly Column[],
     values: readonly (Int32Array | undefined)[],
     rows: Uint32Array,
     first: number,
-  ): void {
-    const { width } = format;
+  ): boolean {
+    const { width, isNarrow } = format;
     const words = this.#words;
     for (let at = 0; at < columns.length; at++) {
       const column = columns[at] as Column;
@@ -113,13 +131,15 @@ export class RowStore {
       if (hasBytes(column)) this.#addTexts(column.values, rows, start, width);
       else if (column.type === DataType.BOOLEAN) storeBytes(column.values, rows, words, start, width);
       else if (widthOf(column.type) === 4) storeWords(values[at] as Int32Array, rows, words, start, width);
-      else storePairs(values[at] as Int32Array, rows, words, start, width);
+      else if (!isNarrow || column.type !== DataType.INT64)
+        storePairs(values[at] as Int32Array, rows, words, start, width);
+      else if (!storeLowWords(values[at] as Int32Array, rows, words, start, width)) return false;
     }
+    return true;
   }
 
-  /** The memory of one row. */
-  bytesOf({ width, textWords }: RowFormat, place: number): number {
-    let bytes = 4 * width;
+  textBytesOf({ textWords }: RowFormat, place: number): number {
+    let bytes = 0;
     for (let at = 0; at < textWords.length; at++) bytes += this.#words[place + (textWords[at] as number) + 1] as number;
     return bytes;
   }
@@ -204,6 +224,7 @@ export class RowStore {
     this.#words[word] = this.#usedTextBytes;
     this.#words[word + 1] = length;
     this.#usedTextBytes += length;
+    if (length > this.#longestText) this.#longestText = length;
   }
 
   #gatherValues(
@@ -211,7 +232,10 @@ export class RowStore {
     columns: readonly (Int32Array | Uint8Array)[],
     rows: number,
   ): void {
-    const { outputs } = format.shape;
+    const { outputs, layout } = format.shape;
+    const areLow = outputs.map(
+      ({ column }) => format.isNarrow && storedType(layout[column] as SeriesType) === DataType.INT64,
+    );
     const words = this.#words;
     for (let from = 0; from < places.length; from += CACHED_ROWS) {
       const to = Math.min(places.length, from + CACHED_ROWS);
@@ -219,6 +243,7 @@ export class RowStore {
         const column = columns[outputs[at]?.column as number] as Int32Array | Uint8Array;
         const word = format.words[at] as number;
         if (column.length === rows) gatherWords(words, word, places, targets, from, to, column);
+        else if (areLow[at] === true) gatherLowWords(words, word, places, targets, from, to, column as Int32Array);
         else gatherPairs(words, word, places, targets, from, to, column as Int32Array);
       }
     }
@@ -335,6 +360,41 @@ function storePairs(values: Int32Array, rows: Uint32Array, words: Int32Array, st
     const from = (rows[at] as number) << 1;
     words[word] = values[from] as number;
     words[word + 1] = values[from + 1] as number;
+  }
+}
+
+/** Returns false if a value needs its high word. */
+function storeLowWords(
+  values: Int32Array,
+  rows: Uint32Array,
+  words: Int32Array,
+  start: number,
+  width: number,
+): boolean {
+  let lost = 0;
+  for (let at = 0, word = start | 0; at < rows.length; at++, word += width) {
+    const from = (rows[at] as number) << 1;
+    const low = values[from] as number;
+    words[word] = low;
+    lost |= (values[from + 1] as number) ^ (low >> 31);
+  }
+  return lost === 0;
+}
+
+function gatherLowWords(
+  words: Int32Array,
+  word: number,
+  places: Uint32Array,
+  targets: Uint32Array,
+  from: number,
+  to: number,
+  out: Int32Array,
+): void {
+  for (let at = from; at < to; at++) {
+    const low = words[((places[at] as number) + word) | 0] as number;
+    const target = (targets[at] as number) << 1;
+    out[target] = low;
+    out[target + 1] = low >> 31;
   }
 }
 

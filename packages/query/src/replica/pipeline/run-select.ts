@@ -17,7 +17,7 @@ import type { StatisticsBatch, TimeRange } from "@ringtide/engine";
 import { sliceBatch } from "@ringtide/tsfile";
 import type { CellBounds } from "../../operators/aggregation.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
-import { intersectRanges, isEmptyRange } from "../../ranges.ts";
+import { intersectRanges, isEmptyRange, NO_TIMES } from "../../ranges.ts";
 import { encodeSeries } from "../../wire/message.ts";
 import { paced, type Work } from "../../work.ts";
 import type { DeviceKind } from "../device-kinds.ts";
@@ -30,7 +30,7 @@ import { maxMessageBytes, Pass } from "./pass.ts";
 import { type SelectOperation, select } from "./plan.ts";
 import { RowBuffer, withLayout } from "./row-buffer.ts";
 import { type DeviceScan, scanDevices, scanLastPoints, scanRows } from "./scan.ts";
-import { distinctShapes, type FilteredBatch, rowsInRuns, shapesOfKinds } from "./shapes.ts";
+import { type ByDevice, distinctShapes, type FilteredBatch, rowsInRuns, shapesOfKinds } from "./shapes.ts";
 import { type AggregatedScan, aggregateOnThreads } from "./threads.ts";
 
 /** From this many rows on, a scan of its own adds little to the cost of a device. */
@@ -69,7 +69,7 @@ function* selectMessages(context: ReplicaContext, operation: SelectOperation): S
 }
 
 interface PlannedScan extends DeviceScan {
-  readonly shapes: readonly PlannedShape[];
+  readonly shapes: ByDevice<PlannedShape>;
 }
 
 /** Chooses the passes of a plan, and reads them. */
@@ -154,7 +154,7 @@ class PassReader {
 
   stream(pass: Pass): Stream<ReadMessage> {
     const scan = this.#rowScanOf(pass);
-    const shape = scan.shapes[0] as PlannedShape;
+    const shape = scan.shapes.at(0) as PlannedShape;
     return forEachItem(scanRows(this.#context, scan), (all) => this.#send(pass, shape, all));
   }
 
@@ -213,10 +213,10 @@ class PassReader {
       isUnordered: scan.maxRows === undefined && !pass.descending,
     };
     yield* this.#scan({ ...scan, ...hints }, (batch) => buffer.add(batch as FilteredBatch));
-    const order = yield* buffer.sort();
+    yield* buffer.sort();
     // The scan has also returned rows of the devices that were left to the next pass.
-    this.#readRows = beforeRows + order.length;
-    return buffer.results(order.subarray(0, this.#remainingRows), maxMessageBytes(budget));
+    this.#readRows = beforeRows + buffer.rowCount;
+    return buffer.results(Math.min(buffer.rowCount, this.#remainingRows), maxMessageBytes(budget));
   }
 
   *#aggregate(pass: Pass, { grid, pivot, keepsEmptyWindows }: PlannedAggregation): Steps<Iterable<ResultBatch>> {
@@ -260,23 +260,37 @@ class PassReader {
     const scanHere = async (scan: AggregatedScan): Promise<void> =>
       await drive(aggregateHere(scan), this.#context.pacer);
     if (isEmptyRange(all.range) || all.paths.length === 0) return;
-    const rest = needsOnlyFirstTime(all, buffer) ? yield* waitFor(this.#aggregateFirstPoint(buffer, all)) : all;
+    const rest = this.#samplesFirstTime(all, buffer) ? yield* waitFor(this.#aggregateFirstPoint(buffer, all)) : all;
     if (isEmptyRange(rest.range)) return;
     if (!this.#plan.needsOnlyLast && (yield* aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
       this.#readRows = Number.POSITIVE_INFINITY;
     else yield* aggregateHere(rest);
   }
 
+  get #earlyEnough(): bigint | undefined {
+    const { operation } = this.#context.fragment;
+    return operation.kind === "sets" ? operation.earlyEnough : undefined;
+  }
+
+  /** True for the first time of a fleet. GROUP BY time() without a lower bound starts with that query. */
+  #samplesFirstTime({ shapes, partitions }: AggregatedScan, { grid }: CellBuffer): boolean {
+    if (shapes.length <= FEW_DEVICES || partitions > 1 || grid.count > 1) return false;
+    return this.#earlyEnough !== undefined || isSingleFirstTime(shapes);
+  }
+
   /**
-   * Aggregates the first point of one device, and returns the scan of the time before it. Devices in packs have no
+   * Aggregates the first point of one device, and returns the scan that is still needed. Devices in packs have no
    * statistics, so finding the first time of a fleet would otherwise decode its whole history.
    */
   async #aggregateFirstPoint(buffer: CellBuffer, all: AggregatedScan): Promise<AggregatedScan> {
-    const sample = { paths: all.paths.slice(0, 1), shapes: all.shapes.slice(0, 1), range: all.range, maxRows: 1 };
+    const { paths, shapes, range, tagOf } = all;
+    const earlyEnough = this.#earlyEnough;
+    const sample = { paths: paths.slice(0, 1), shapes: shapes.slice(0, 1), range, tagOf, maxRows: 1 };
     for await (const batch of scanRows(this.#context, sample)) {
       await paced(buffer.add(batch, all), this.#context.pacer);
       const first = batch.times.base + BigInt(batch.times.offsets[batch.runs.from[0] as number] as number);
-      return { ...all, range: { from: all.range.from, to: first - 1n } };
+      if (earlyEnough !== undefined && first <= earlyEnough) return { ...all, range: NO_TIMES };
+      return isSingleFirstTime(shapes) ? { ...all, range: { from: range.from, to: first - 1n } } : all;
     }
     return all;
   }
@@ -322,10 +336,9 @@ class PassReader {
   }
 }
 
-/** True if the result is a single `min_time` of a fleet. GROUP BY time() without a lower bound starts with that query. */
-function needsOnlyFirstTime({ shapes, partitions }: AggregatedScan, { grid }: CellBuffer): boolean {
-  if (shapes.length <= FEW_DEVICES || partitions > 1 || grid.count > 1) return false;
-  const first = shapes[0] as AggregatedShape;
+/** True if all devices have the same series, and only its `min_time` is needed. */
+function isSingleFirstTime(shapes: ByDevice<AggregatedShape>): boolean {
+  const first = shapes.at(0) as AggregatedShape;
   return (
     first.filter === undefined &&
     first.series.length === 1 &&

@@ -18,7 +18,7 @@ import { type Surroundings, scanHeld } from "./held-scan.ts";
 import { scanWithLookBack } from "./look-back.ts";
 import { scanWithMargins } from "./meter-margins.ts";
 import { addRowMarker, forRowMarker } from "./row-marker.ts";
-import type { AlignedDevices, FilteredBatch, Shape, TagLookup } from "./shapes.ts";
+import type { AlignedDevices, ByDevice, FilteredBatch, Shape, TagLookup } from "./shapes.ts";
 
 /** Batches and hints identify a device by its position in `paths`. */
 export interface DeviceScan
@@ -30,7 +30,7 @@ export interface DeviceScan
   /** See `DeviceList`. */
   readonly ids?: Uint32Array | undefined;
   /** Either all have a filter, or none has. One with aligned devices is the only one. */
-  readonly shapes: readonly Shape[];
+  readonly shapes: ByDevice<Shape>;
   readonly tagOf?: TagLookup | undefined;
   /** See `HeldScan`. */
   readonly surroundings?: Surroundings | undefined;
@@ -39,10 +39,11 @@ export interface DeviceScan
 /** Yields the rows that pass the filter, with a column for each selected series. See `EngineReader.scan`. */
 export function scanDevices(context: ScanContext, scan: DeviceScan): AsyncGenerator<FilteredBatch | StatisticsBatch> {
   const { held, onlyLastBefore, meters, pathTags } = context.fragment;
-  if (held !== undefined) return scanHeld(context, scan, held);
-  const { aligned, filter } = scan.shapes[0] ?? {};
+  if (held !== undefined) return scanHeld(context, { ...scan, shapes: scan.shapes.slice() }, held);
+  const { aligned, filter } = scan.shapes.at(0) ?? {};
   const request = requestOf(context, scan);
-  if (meters !== undefined && aligned === undefined) return scanWithMargins(context, request, scan.shapes, meters);
+  if (meters !== undefined && aligned === undefined)
+    return scanWithMargins(context, request, scan.shapes.slice(), meters);
   if (onlyLastBefore !== undefined && aligned === undefined) return scanWithLookBack(context, request, onlyLastBefore);
   const stored = aligned === undefined ? context.reader.scan(request) : alignByTime(context, aligned, request);
   const batches = pathTags?.rowMarker === undefined ? stored : addRowMarker(stored, scan.shapes, request.statistics);
@@ -56,15 +57,15 @@ export function scanRows(context: ScanContext, scan: Omit<DeviceScan, "statistic
 
 export function requestOf({ signal, fragment }: ScanContext, scan: DeviceScan): ScanRequest {
   const { range, descending, needsDevice } = scan;
-  const aligned = scan.shapes[0]?.aligned;
+  const aligned = scan.shapes.at(0)?.aligned;
   const { paths, shapes } = aligned ?? scan;
   // The rows around a range are read in time order, and the marker's values are not those of a pack.
   const needsOrder = (fragment.held ?? fragment.meters ?? fragment.onlyLastBefore) !== undefined;
   const isUnordered = scan.isUnordered === true && !needsOrder && paths.length > 1;
-  const isFiltered = scan.shapes[0]?.filter !== undefined;
+  const isFiltered = scan.shapes.at(0)?.filter !== undefined;
   return {
     devices: (aligned === undefined ? scan.ids : undefined) ?? paths,
-    seriesOf: (device) => (shapes[device] as Shape).stored,
+    seriesOf: (device) => (shapes.at(device) as Shape).stored,
     range,
     signal,
     isUnordered,
@@ -74,7 +75,7 @@ export function requestOf({ signal, fragment }: ScanContext, scan: DeviceScan): 
     maxRows: isFiltered ? undefined : scan.maxRows,
     statistics: isFiltered ? undefined : scan.statistics && forRowMarker(scan.statistics, fragment),
     // A filter over aligned devices is not theirs: one device's statistics cannot rule out a row.
-    needsBlock: shapes[0]?.filter && ((device, block) => shapes[device]?.filter?.needsBlock(block) !== false),
+    needsBlock: shapes.at(0)?.filter && ((device, block) => shapes.at(device)?.filter?.needsBlock(block) !== false),
   };
 }
 
@@ -84,7 +85,7 @@ async function* filterBatches(
 ): AsyncGenerator<FilteredBatch> {
   for await (const batch of batches) {
     assert(batch.kind === "rows", "a scan with a filter returns no statistics");
-    const result = shapes[batch.runs.ids[0] as number]?.filter?.apply(batch, tagOf);
+    const result = shapes.at(batch.runs.ids[0] as number)?.filter?.apply(batch, tagOf);
     const passing = result instanceof Promise ? await result : result;
     if (passing !== undefined) yield passing;
   }
@@ -138,7 +139,7 @@ export async function* scanLastPoints(
     paths: unread.map((device) => scan.paths[device] as string),
     ids: undefined,
     needsPack: undefined,
-    shapes: unread.map((device) => scan.shapes[device] as Shape),
+    shapes: unread.map((device) => scan.shapes.at(device) as Shape),
     needsDevice: needsDevice && ((at) => needsDevice(deviceAt(at))),
     statistics: statistics && { ...statistics, takesSeries: (at, one) => statistics.takesSeries(deviceAt(at), one) },
   };
@@ -226,7 +227,7 @@ class LastPoints implements LastVisitor {
     const base = eraOf(this.#latest);
     if (base !== this.#base) this.#flush();
     this.#base = base;
-    const shape = this.#scan.shapes[this.#device] as Shape;
+    const shape = this.#scan.shapes.at(this.#device) as Shape;
     let rows = this.#rows.get(shape);
     if (rows === undefined) {
       rows = { devices: [], offsets: [], columns: shape.series.map(() => []) };

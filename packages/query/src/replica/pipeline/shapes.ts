@@ -79,30 +79,60 @@ export function compileShape(
   return { series, selected, stored, filter, aligned: { paths: Array.from(devices.keys()), shapes, columns } };
 }
 
+/** An item for each device of a list. An array is one. */
+export interface ByDevice<T> {
+  readonly length: number;
+  at(device: number): T | undefined;
+  slice(from?: number, to?: number): readonly T[];
+}
+
+/** The same item for all devices. Filling and collecting an array for a fleet would be a large part of a short scan. */
+class Repeated<T> implements ByDevice<T> {
+  readonly length: number;
+  readonly #item: T;
+
+  constructor(item: T, length: number) {
+    this.#item = item;
+    this.length = length;
+  }
+
+  at(device: number): T | undefined {
+    return device < this.length ? this.#item : undefined;
+  }
+
+  slice(from = 0, to = this.length): readonly T[] {
+    return new Array<T>(Math.min(to, this.length) - from).fill(this.#item);
+  }
+}
+
 /** A shorter list is searched faster than its result is cached. */
 const MANY_DEVICES = 256;
 /** The results of `distinctShapes` for whole lists. A query needs each several times, and kinds outlive the query. */
-const DISTINCT = new WeakMap<readonly unknown[], readonly unknown[]>();
+const DISTINCT = new WeakMap<ByDevice<unknown>, readonly unknown[]>();
 
 /** Returns the distinct shapes or kinds of the devices [from, to), in the order of their first devices. */
-export function distinctShapes<T>(ofDevices: readonly T[], from = 0, to = ofDevices.length): readonly T[] {
+export function distinctShapes<T>(ofDevices: ByDevice<T>, from = 0, to = ofDevices.length): readonly T[] {
   const isCached = to - from === ofDevices.length && to >= MANY_DEVICES;
   const known = isCached ? (DISTINCT.get(ofDevices) as readonly T[] | undefined) : undefined;
   if (known !== undefined) return known;
   const found = new Set<T>();
-  // Neighbors are mostly alike, and comparing them is cheaper than a lookup.
-  for (let at = from; at < to; at++)
-    if (at === from || ofDevices[at] !== ofDevices[at - 1]) found.add(ofDevices[at] as T);
+  let previous: T | undefined;
+  for (let device = from; device < to; device++) {
+    const item = ofDevices.at(device) as T;
+    // Neighbors are mostly alike, and comparing them is cheaper than a lookup.
+    if (item !== previous) found.add(item);
+    previous = item;
+  }
   const distinct = Array.from(found);
   if (isCached) DISTINCT.set(ofDevices, distinct);
   return distinct;
 }
 
 /** Returns the shape of each device. */
-export function shapesOfKinds<T>(kinds: readonly DeviceKind[], shapeOf: (kind: DeviceKind) => T): readonly T[] {
+export function shapesOfKinds<T>(kinds: readonly DeviceKind[], shapeOf: (kind: DeviceKind) => T): ByDevice<T> {
   if (kinds.length < MANY_DEVICES) return kinds.map(shapeOf);
   const distinct = Array.from(new Set(distinctShapes(kinds).map(shapeOf)));
-  const shapes = distinct.length === 1 ? new Array<T>(kinds.length).fill(distinct[0] as T) : kinds.map(shapeOf);
+  const shapes = distinct.length === 1 ? new Repeated(distinct[0] as T, kinds.length) : kinds.map(shapeOf);
   DISTINCT.set(shapes, distinct);
   return shapes;
 }

@@ -35,7 +35,7 @@ export interface CellTarget {
 export function* aggregateOnThreads(context: ReplicaContext, scan: AggregatedScan, target: CellTarget): Steps<boolean> {
   const { threads, reader } = context;
   const { buffer } = target;
-  const { aligned, filter, held, selected } = scan.shapes[0] as AggregatedShape;
+  const { aligned, filter, held, selected } = scan.shapes.at(0) as AggregatedShape;
   if (threads === undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
@@ -127,7 +127,7 @@ async function runParts(
       const { input, shapes, resultBytes } = describeTask(scan, buffer);
       if (resultBytes === 0) continue;
       const surroundings =
-        context.fragment.held && (await readSurroundings(context, requestOf(context, scan), scan.shapes));
+        context.fragment.held && (await readSurroundings(context, requestOf(context, scan), scan.shapes.slice()));
       // The size is an estimate. Fractions would leave a rounding error in the memory that all queries share.
       const bytes = READ_BYTES + Math.ceil(task.sizeBytes) + (surroundings?.sizeBytes ?? 0) + resultBytes;
       const mayStart = (): boolean => running.length < TASKS_PER_THREAD * threads.count && budget.hasRoomForTask(bytes);
@@ -153,10 +153,10 @@ async function runParts(
 }
 
 function scanOfPart(all: AggregatedScan, { devices, range }: ScanPart): AggregatedScan {
-  if (all.shapes[0]?.aligned !== undefined) return { ...all, range };
+  if (all.shapes.at(0)?.aligned !== undefined) return { ...all, range };
   return {
     paths: devices.map((device) => all.paths[device] as string),
-    shapes: devices.map((device) => all.shapes[device] as AggregatedShape),
+    shapes: devices.map((device) => all.shapes.at(device) as AggregatedShape),
     partitionOf: new Uint32Array(devices.map((device) => all.partitionOf[device] as number)),
     partitions: Math.min(all.partitions, devices.length),
     range,
@@ -178,7 +178,7 @@ function describeTask(scan: AggregatedScan, buffer: CellBuffer): TaskDescription
   const shapeOf = new Uint32Array(partitionOf.length);
   const shapes: AggregatedShape[] = [];
   let resultBytes = 0;
-  for (const [shape, devices] of Map.groupBy(shapeOf.keys(), (device) => scan.shapes[device] as AggregatedShape)) {
+  for (const [shape, devices] of Map.groupBy(shapeOf.keys(), (device) => scan.shapes.at(device) as AggregatedShape)) {
     let needed = 0;
     for (const device of devices) {
       shapeOf[device] = shapes.length;

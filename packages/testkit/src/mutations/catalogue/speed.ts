@@ -320,8 +320,11 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "ties-keep-the-order-of-arrival",
     file: `${PIPELINE}/row-keys.ts`,
-    pattern: "this.#sortByIntegers(devices, ",
-    replacement: "this.#sortByIntegers(devices.map((device) => partitionOf[device]), ",
+    pattern: "yield* this.#sortByWord(DEVICE, { from: 0, to: count }, false);",
+    replacement: `const arrived = this.#keys.slice();
+    Array.from({ length: count }, (_, row) => row)
+      .sort((a, b) => partitionOf[this.deviceOf(a)] - partitionOf[this.deviceOf(b)])
+      .forEach((row, to) => copyKey(arrived, row, this.#keys, to));`,
     what: "rows of one set and time are in the order of the files",
   },
   {
