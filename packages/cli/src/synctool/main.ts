@@ -17,7 +17,15 @@ import {
 } from "@ringtide/common/node";
 import { SyncTool, type SyncToolSettings } from "@ringtide/export";
 import { defaultStoreIn, type Environment, openStore } from "@ringtide/object-store";
-import { credentialsOf, netWith, runService, type ServiceArguments, statusServer, tlsOf } from "@ringtide/program";
+import {
+  credentialsOf,
+  netWith,
+  runService,
+  type ServiceArguments,
+  statusServer,
+  tlsOf,
+  type Visitor,
+} from "@ringtide/program";
 import { destinationUrl, withStore } from "@ringtide/proto";
 import { PortOpener } from "@ringtide/rpc";
 
@@ -81,17 +89,19 @@ async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): P
   const hadoop = config["hadoop.conf.dir"];
   const environment = { ...process.env, ...(hadoop !== "" && { HADOOP_CONF_DIR: resolve(home, hadoop) }) };
   const settings = await settingsOf(config, home, environment);
-  const net = netWith(tlsOf(config, home), KEEPALIVE_INTERVAL_MS);
+  const tls = tlsOf(config, home);
+  const net = netWith(tls, KEEPALIVE_INTERVAL_MS);
   const ports = { disk: createDisk(), clock: holdingClock, random: systemRandom, logger, net };
   const tool = new SyncTool({ ...ports, openStore: (url) => openStore(url, { ...ports, environment }) }, settings);
-  const server = statusServer("Ringtide SyncTool", async (visitor) => {
+  const statusFor = async (visitor: Visitor): Promise<object> => {
     const { tasks } = await askInTurn(
       config.nodes,
       () => undefined,
       (address) => operate(address, { do: "exports" }, { net, ...visitor }),
     );
     return { ...tool.progress, trouble: tool.trouble, tasks };
-  });
+  };
+  const server = statusServer("Ringtide SyncTool", statusFor, { refusesOtherMachines: tls !== undefined });
   await new PortOpener({}, { ...ports, metrics: createMetrics() }).open(
     server,
     { host: config["server.host"], port: config["server.port"] },

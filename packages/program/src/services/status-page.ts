@@ -13,14 +13,21 @@ export interface Visitor extends Partial<Credentials> {
   readonly relaysFor: string | undefined;
 }
 
+interface PageOptions {
+  /** For a port without TLS in a program that otherwise uses it. A proxy on this machine is still served. */
+  readonly refusesOtherMachines?: boolean;
+}
+
+const NO_TLS =
+  "this page is served only to its own machine, because it would take passwords over plain HTTP: run ringtide export tool-status, or use a TLS proxy on that machine";
 const TIMEOUT_MS = 10_000;
 const MAX_CONNECTIONS = 64;
 const STATUS_OF: Partial<Record<ErrorCode, number>> = { UNAUTHENTICATED: 401, NO_PERMISSION: 403 };
 
 /** Serves /status as HTML to browsers and as JSON to other clients. */
-export function statusServer(title: string, statusFor: StatusFor): Server {
+export function statusServer(title: string, statusFor: StatusFor, options: PageOptions = {}): Server {
   const server = createServer({ headersTimeout: TIMEOUT_MS, requestTimeout: TIMEOUT_MS }, (request, response) => {
-    void pageFor(request, title, statusFor).then(({ status, type, text }) => {
+    void pageFor(request, title, statusFor, options).then(({ status, type, text }) => {
       response.writeHead(status, {
         "content-type": `${type}; charset=utf-8`,
         "content-security-policy": "default-src 'none'",
@@ -38,11 +45,14 @@ export function statusServer(title: string, statusFor: StatusFor): Server {
 }
 
 /** Never rejects. */
-async function pageFor(request: IncomingMessage, title: string, statusFor: StatusFor) {
+async function pageFor(request: IncomingMessage, title: string, statusFor: StatusFor, options: PageOptions) {
   const { method, url = "", headers } = request;
   const plain = (status: number, text: string) => ({ status, type: "text/plain", text });
   if (url.split("?")[0] !== "/status") return plain(404, "page not found; try /status");
   if (method !== "GET" && method !== "HEAD") return plain(405, "method not allowed: use GET or HEAD");
+  // A 401 would make the browser ask for the password.
+  if (options.refusesOtherMachines === true && !isOwnMachine(request.socket.remoteAddress ?? "unknown"))
+    return plain(403, NO_TLS);
   try {
     const status = await statusFor(visitorOf(request));
     if (headers.accept?.includes("text/html") !== true)
