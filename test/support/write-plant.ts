@@ -3,6 +3,9 @@ import { ticksLiteral } from "@ringtide/common";
 import type { Plant } from "@ringtide/testkit/sql-model/held/random-plant";
 import { typeName } from "@ringtide/tsfile";
 
+/** Without a sign, a deletion from 1970 into 1971 is refused as mistyped. */
+const signed = (ticks: bigint): string => (ticks < 0n ? `${ticks}` : `+${ticks}`);
+
 export async function writePlant(session: Pick<Session, "execute">, plant: Plant): Promise<void> {
   for (const { device, measurement, type } of plant.series)
     await session.execute(`CREATE TIMESERIES ${device}.${measurement} ${typeName(type)}`);
@@ -18,7 +21,7 @@ export async function writePlant(session: Pick<Session, "execute">, plant: Plant
     );
     if (event.kind === "delete")
       await session.execute(
-        `DELETE FROM ${device}.${measurement} WHERE time >= ${ticksLiteral(event.from, plant.precision)} AND time <= ${ticksLiteral(event.to, plant.precision)}`,
+        `DELETE FROM ${device}.${measurement} WHERE time >= ${signed(event.from)} AND time <= ${signed(event.to)}`,
       );
     else if (rows.length > 0)
       await session.execute(`INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join()}`);

@@ -133,7 +133,7 @@ describe("with one node", () => {
       code: 0,
       out: expect.stringMatching(/^wrote 7 points of 4 series to root.plant, from backup 1 of /),
       // Without the pump's own TTL, following the advice would delete its rows.
-      err: expect.stringMatching(/SET TTL TO root.plant.pump INF\n.*SET TTL TO root.plant 86400000\n/),
+      err: expect.stringMatching(/SET TTL TO root.plant.pump INF\n.*SET TTL TO root.plant 86400000ms\n/),
     });
     expect(await rowsOf(session, "SELECT * FROM root.plant.pump WHERE time < 9")).toEqual(rows);
     expect(await rowsOf(session, "SELECT speed FROM root.plant.pump WHERE time > 2")).toEqual(["3 30", "9 90"]);

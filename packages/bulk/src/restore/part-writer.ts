@@ -100,7 +100,7 @@ export class PartWriter {
       : isPrefixPath(ttlTopOf(path), as)
         ? path
         : as;
-    const value = ttlMs === FOREVER_MS ? "INF" : ttlMs;
+    const value = ttlMs === FOREVER_MS ? "INF" : `${ttlMs}ms`;
     const set = `SET TTL TO ${withQuotedEnd(target.replace(/!$/, ""))} ${value}`;
     say(`${path} had a TTL of ${ttlText(ttlMs)}, which is not restored. To set it, run: ${set}`);
   }

@@ -125,7 +125,7 @@ async function createSchema(session: Session, ttlMs: number): Promise<void> {
       `GRANT USER ${user} PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES, READ_TIMESERIES ON root`,
     ]),
     `GRANT USER ${FLOODER.user} PRIVILEGES MONITOR`,
-    `CREATE DATABASE ${EXPIRING} WITH TTL=${ttlMs}`,
+    `CREATE DATABASE ${EXPIRING} WITH TTL=${ttlMs}ms`,
     ...["telegraf", "mqtt", "plant", "ovens", "gateways", "sums", "flood"].map(
       (name) => `CREATE DATABASE root.${name}`,
     ),
