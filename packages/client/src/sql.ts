@@ -1,6 +1,7 @@
 import {
   bindParameters,
   countValues,
+  doubtOnBound,
   fieldValue,
   hexText,
   jsonOfParameters,
@@ -147,7 +148,11 @@ function sqlValueOf(part: SqlPart, precision: Precision): SqlValue {
 }
 
 function timeOf(time: TimeInput, unit: TimeUnit | undefined, precision: Precision): SqlValue {
-  return new SqlValue("integer", ticksLiteral(ticksOf(time, unit, precision), precision));
+  const ticks = BigInt(ticksOf(time, unit, precision));
+  // This time has a unit, so a deletion must not take it for a mistyped number.
+  const signed = `+${ticks}`;
+  const isDoubted = doubtOnBound(`${ticks}`, ticks, precision, signed) !== undefined;
+  return new SqlValue("integer", isDoubted ? signed : ticksLiteral(ticks, precision));
 }
 
 function numberOf(value: number): SqlValue {

@@ -184,7 +184,8 @@ export function doubtOnBound(
   const yearText = /^(\d{4})[-/.]/.exec(text)?.[1];
   if (yearText !== undefined) {
     const year = Number(yearText);
-    const isLimit = [0, 1, 99].includes(year % 100);
+    // Nanoseconds end in 2262.
+    const isLimit = [0, 1, 50, 99].includes(year % 100) || (year >= 2260 && year <= 2262);
     if (isLimit || (year > 1600 && year < 2100)) return undefined;
     return doubt(year < 1600 ? "start" : "end", `is in the year ${year}`);
   }

@@ -1,4 +1,13 @@
-import { endOf1970, hasCode, hasWildcard, type Precision, RingtideError, splitPath, ticksOf } from "@ringtide/common";
+import {
+  doubtOnBound,
+  endOf1970,
+  hasCode,
+  hasWildcard,
+  type Precision,
+  RingtideError,
+  splitPath,
+  ticksOf,
+} from "@ringtide/common";
 import { earlier, later, possibleTimeRanges, type TimeRange } from "@ringtide/query";
 import {
   type DeleteDataStatement,
@@ -9,6 +18,7 @@ import {
   parse,
   type SelectStatement,
   type Statement,
+  withCalculatedTimes,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { View } from "./access/view.ts";
@@ -21,6 +31,8 @@ type ViewOf = (patterns: readonly string[]) => View | undefined;
 /** A time in a statement is mistyped if one of the statement's series has a point in `range`. */
 interface TimeDoubt {
   readonly range: TimeRange;
+  /** A point in this range shows that the time is right: the history does reach back that far. */
+  readonly unless?: TimeRange;
   readonly message: string;
 }
 
@@ -37,17 +49,26 @@ export function doubtsOn(statement: ParsedStatement, now: bigint, precision: Pre
 }
 
 function doubtsOnBounds(deletion: DeleteDataStatement, now: bigint, precision: Precision): readonly TimeDoubt[] {
-  const { doubtfulBounds, rowCondition } = deletion;
-  if (doubtfulBounds === undefined) return [];
-  const ranges = rowCondition === undefined ? [deletedRange(deletion, now)] : possibleTimeRanges(rowCondition, now);
+  const bounds = [...(deletion.doubtfulBounds ?? [])];
+  const noteResult = (ticks: bigint): void => {
+    const bound = doubtOnBound(`${ticks}`, ticks, precision, `+${ticks}`);
+    if (bound !== undefined) bounds.push(bound);
+  };
+  const condition = deletion.rowCondition && withCalculatedTimes(deletion.rowCondition, noteResult);
+  if (bounds.length === 0) return [];
+  const ranges = condition === undefined ? [deletedRange(deletion, now)] : possibleTimeRanges(condition, now);
   const byStart = Map.groupBy(ranges, ({ from }) => from);
   const byEnd = Map.groupBy(ranges, ({ to }) => to);
   const ordinaryTo = ticksOf(YEAR_2100_MS, precision);
-  return doubtfulBounds.flatMap(({ side, ticks, ordinaryFrom, message }) => {
+  return bounds.flatMap(({ side, ticks, ordinaryFrom, message }) => {
+    // A duration or another condition may have moved the bound to an ordinary time.
+    if (side === "start" ? ticks >= ordinaryFrom : ticks <= ordinaryTo) return [];
     const [byBound, inside] = side === "start" ? [byStart, ticks + 1n] : [byEnd, ticks - 1n];
+    const unless = { from: later(ticks, endOf1970(precision)), to: ordinaryFrom - 1n };
     return [...(byBound.get(ticks) ?? []), ...(byBound.get(inside) ?? [])]
-      .map(({ from, to }) => ({ range: { from: later(from, ordinaryFrom), to: earlier(to, ordinaryTo) }, message }))
-      .filter(({ range }) => range.from <= range.to);
+      .map(({ from, to }) => ({ from: later(from, ordinaryFrom), to: earlier(to, ordinaryTo) }))
+      .filter(({ from, to }) => from <= to)
+      .map((range) => ({ range, message, ...(unless.from <= unless.to && { unless }) }));
   });
 }
 
@@ -65,15 +86,18 @@ export async function refuseMistypedTimes(
   search: SearchOptions,
   viewOf: ViewOf,
 ): Promise<void> {
-  for (const doubt of doubts) await requireNoPoint(statement, doubt, search, viewOf);
+  for (const { range, unless, message } of doubts) {
+    if (unless !== undefined && (await hasPoint(statement, unless, search, viewOf))) continue;
+    if (await hasPoint(statement, range, search, viewOf)) throw new RingtideError("SQL_SEMANTIC", message);
+  }
 }
 
-async function requireNoPoint(
+async function hasPoint(
   statement: Statement,
-  { range, message }: TimeDoubt,
+  range: TimeRange,
   search: SearchOptions,
   viewOf: ViewOf,
-): Promise<void> {
+): Promise<boolean> {
   const { precision } = search;
   const { patterns, isRead } = seriesOf(statement);
   // One exact path without a series would fail the whole query.
@@ -90,11 +114,12 @@ async function requireNoPoint(
   );
   try {
     for await (const batch of rowsFound(search, { ...last, items }, isRead ? viewOf(patterns) : undefined))
-      if (batch.rows > 0) throw new RingtideError("SQL_SEMANTIC", message);
+      if (batch.rows > 0) return true;
   } catch (error) {
     // The statement itself reports missing series.
     if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
   }
+  return false;
 }
 
 function seriesOf(statement: Statement): { readonly patterns: readonly string[]; readonly isRead: boolean } {

@@ -148,6 +148,16 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
       `v = 7 OR (time > ${start} AND v > 0)`,
     ]),
     ...ends.flatMap((end) => [`time < ${end}`, `time > 2026-05-15 AND time <= ${end}`, `time = 1 OR time < ${end}`]),
+    ...starts.flatMap((start) => [`time > to_timestamp(${start})`, `time >= date_trunc('day', ${start}) + 6h`]),
+    ...[`${usual.slice(0, -1)} + 1000`, `${usual.slice(0, -4)} * 1000`].flatMap((start) => [
+      `time > ${start}`,
+      `time > cast(${start} AS TIMESTAMP)`,
+      `NOT (to_timestamp(${start}) > time OR v = 7)`,
+      `time BETWEEN ${start} AND now() + 1000d`,
+    ]),
+    ...(precision === "ns" ? [] : ["time > 0026-12-28 + 1d", `time < ${usual}0 - 1000`]),
+    "time < 2206-05-15 + 1d",
+    "time < date_trunc('month', '2206-05-15')",
   ])("refuses to delete the points of 2026 WHERE %s", async (condition) => {
     for (const statement of ["DELETE", "EXPLAIN DELETE"])
       expect(await refusal(db.run(`${statement} FROM root.p.d WHERE ${condition}`))).toMatch(
@@ -166,13 +176,31 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
     ["time > 0 AND time < 2100-01-01", [4]],
     ["time < 9223372036854775807", []],
     ["time < 2199-12-31", [4]],
+    ["time < 2262-04-11", []],
     ["v > 46384 OR v = 3", [1, 2, 4]],
+    ["time > to_timestamp(+46384)", [1]],
+    ["time < to_timestamp(46384) + 1d", [2, 3, 4]],
+    ["time > to_timestamp(1000) + 50y", [1, 2]],
+    [`time > ${usual.slice(0, -3)} * 1000 - 1000`, [1, 2, 3]],
+    [`time < ${usual.slice(0, -1)} + 1000`, [2, 3, 4]],
+    // The series has a point from the years after this bound.
+    [`time > ${usual.slice(0, -1)}`, [1]],
   ])("deletes WHERE %s", async (condition, left) => {
     await db.run(
       "INSERT INTO root.p.mixed(time, v) VALUES (1000, 1), (1980-01-01, 2), (2026-05-01, 3), (2250-01-01, 4)",
     );
     await db.run(`DELETE FROM root.p.mixed WHERE ${condition}`);
     expect(await db.values("SELECT v FROM root.p.mixed")).toEqual(left);
+  });
+
+  it.each([
+    ["a calculation with a sign", `DELETE FROM root.p.meant WHERE time > +${usual.slice(0, -1)} + 1000`],
+    ["a Date in 1980", sql`DELETE FROM root.p.meant WHERE time > ${new Date("1980-01-01")}`],
+    ["a Date in 1970", sql`DELETE FROM root.p.meant WHERE time > ${new Date("1970-01-01T05:00Z")}`],
+  ])("deletes the points of 2026 from %s", async (_, statement) => {
+    await db.run("INSERT INTO root.p.meant(time, v) VALUES (2026-05-01, 1)");
+    await db.run(statement);
+    expect(await db.values("SELECT v FROM root.p.meant")).toEqual([]);
   });
 
   it("deletes from a small number on if the series are counted from 0", async () => {

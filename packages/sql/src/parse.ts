@@ -1,6 +1,6 @@
 import { type DoubtfulBound, doubtOnBound, hasSeparator, MAX_STATEMENT_LENGTH, RingtideError } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
-import type { ParsedStatement, ParseOptions, Place, Statement } from "./ast/ast.ts";
+import type { ParsedStatement, ParseOptions, Place, Statement, TimeLiteral } from "./ast/ast.ts";
 import { isBoundName } from "./grammar/bound-values.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { loadGrammar } from "./grammar/grammar.ts";
@@ -245,9 +245,9 @@ function parseTokens(tokens: IToken[], options: ParseOptions): ParsedStatement {
   };
   const needsUniqueTimes = options.checksTimes === true && writesOrDeletes(tokens);
   const bounds: DoubtfulBound[] = [];
-  const noteBound = (text: string, ticks: bigint): void => {
-    const bound = doubtOnBound(text, ticks, options.precision, ticks < 0n ? `${ticks}` : `+${ticks}`);
-    if (bound !== undefined) bounds.push(bound);
+  const noteBound = (ticks: bigint, literal: TimeLiteral): void => {
+    const bound = doubtOnBound(literal.text, literal.ticks, options.precision, ticks < 0n ? `${ticks}` : `+${ticks}`);
+    if (bound !== undefined) bounds.push({ ...bound, ticks });
   };
   const onTimeBound = needsUniqueTimes ? noteBound : undefined;
   grammar.begin(tokens, { ...options, needsUniqueTimes, onDoubtfulTime, onTimeBound });

@@ -121,13 +121,27 @@ it("deletes nothing from a measurement that does not exist, whatever tag the con
   expect(await seriesKeys()).toBe(ALL);
 });
 
-it.each(["time > 46384", "46384 <= time AND time < now()", "time > 179002880000000000"])(
-  "DELETE WHERE %s does not delete the points of 2026",
+it.each([
+  "time > 46384",
+  "46384 <= time AND time < now()",
+  "time > 179002880000000000",
+  "time > 46384 + 1h",
+  "time < '2206-05-15'",
+  "time > now() - 9000d AND '2206-05-15T00:00:00Z' + 1d >= time",
+])("DELETE WHERE %s does not delete the points of 2026", async (condition) => {
+  const own = clientOf("mistyped");
+  await own.write("m v=1 1780028800000");
+  expect((await own.ask(`DELETE FROM m WHERE ${condition}`)).error).toContain("is probably mistyped");
+  expect(await own.rows("SELECT v FROM m")).toEqual([[1780028800000, 1]]);
+});
+
+it.each(["time < '2262-04-11T23:47:16Z'", "time < '2127-01-09'", "time < '2200-01-01'", "time > 1000 + now() - 9000d"])(
+  "DELETE WHERE %s deletes the points of 2026",
   async (condition) => {
-    const own = clientOf("mistyped");
+    const own = clientOf("unlimited");
     await own.write("m v=1 1780028800000");
-    expect((await own.ask(`DELETE FROM m WHERE ${condition}`)).error).toContain("is probably mistyped");
-    expect(await own.rows("SELECT v FROM m")).toEqual([[1780028800000, 1]]);
+    await remove(`DELETE FROM m WHERE ${condition}`, own.database);
+    expect(await own.series("SELECT v FROM m")).toEqual([]);
   },
 );
 

@@ -8,9 +8,10 @@ import {
   mistakeInSpan,
   TICKS_PER_MS,
 } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/query";
 import { mistakeInArithmetic } from "@ringtide/sql";
 import type { Binary, Expression } from "../ast.ts";
-import { type Clock, folded } from "../select/constants.ts";
+import { type Clock, folded, timeOf } from "../select/constants.ts";
 import { invalid } from "../select/errors.ts";
 import { isTime, type Range } from "../select/time-range.ts";
 import { expressionText } from "../syntax/print.ts";
@@ -42,24 +43,36 @@ export function checkTimes(condition: Expression | undefined, range: Range, cloc
   }
 }
 
-/** Returns the doubt on a start that is a number such as 46384. `ticks` is that start in the cluster's precision. */
-export function doubtsOnStart(
+/**
+ * Finds a mistyped start such as 46384, or an end such as '2206-05-15', also as the first term of a sum.
+ * `deleted` is the range of the whole deletion, in the cluster's precision.
+ */
+export function doubtsOnBounds(
   condition: Expression | undefined,
-  ticks: bigint,
+  deleted: TimeRange,
   clock: Clock,
 ): readonly DoubtfulBound[] {
   if (condition?.kind !== "binary") return [];
   const { operator, left, right } = condition;
   if (operator === "and" || operator === "or")
-    return [left, right].flatMap((side) => doubtsOnStart(side, ticks, clock));
+    return [left, right].flatMap((side) => doubtsOnBounds(side, deleted, clock));
   const [time, bound] = isTime(left) ? [left, right] : [right, left];
-  const isStart = operator.startsWith(time === left ? ">" : "<");
-  if (!isTime(time) || !isStart || bound.kind !== "integer") return [];
-  const doubt = doubtOnBound(`${bound.value}`, bound.value, "ns", "it as a date in single quotes");
-  if (doubt === undefined) return [];
+  if (!isTime(time) || operator === "=") return [];
+  const side = operator.startsWith(time === left ? ">" : "<") ? "start" : "end";
+  const doubt = doubtOnFirstTerm(bound, clock);
+  if (doubt?.side !== side) return [];
   const ordinaryFrom = (doubt.ordinaryFrom / TICKS_PER_MS.ns) * TICKS_PER_MS[clock.precision];
-  // Another condition may have set a later start.
-  return ticks < ordinaryFrom ? [{ ...doubt, ticks, ordinaryFrom }] : [];
+  return [{ ...doubt, ticks: side === "start" ? deleted.from : deleted.to, ordinaryFrom }];
+}
+
+function doubtOnFirstTerm(bound: Expression, clock: Clock): DoubtfulBound | undefined {
+  if (isSum(bound)) return doubtOnFirstTerm(bound.left, clock);
+  if (bound.kind === "integer")
+    return doubtOnBound(`${bound.value}`, bound.value, "ns", "it as a date in single quotes");
+  // InfluxDB's times end in 2262, so programs that need a late one may add a century to the present.
+  if (bound.kind !== "string" || bound.value < "2200") return undefined;
+  const nanos = timeOf(bound, clock);
+  return nanos === undefined ? undefined : doubtOnBound(bound.value, nanos, "ns", `the date as ${nanos}`);
 }
 
 /** True for `time > -7d`, `time > 7d` and `time > 1780028800ms`, but not for `time > 5s` or a range within 1970. */

@@ -21,7 +21,7 @@ import { conditionOf } from "../select/condition.ts";
 import { exactRange, hasTimeBesideOr, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
 import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
-import { checkTimes, doubtsOnStart } from "./deletion-times.ts";
+import { checkTimes, doubtsOnBounds } from "./deletion-times.ts";
 
 export async function dropDatabase(
   { name, place }: StatementOf<"dropDatabase">,
@@ -64,7 +64,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const { from, to } = ticksIn(range, context);
   const startsEarlier = from <= to && from < ticksIn(exactRange(deletion.where, context), context).from;
   const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
-  const doubtfulBounds = doubtsOnStart(deletion.where, from, context);
+  const doubtfulBounds = doubtsOnBounds(deletion.where, { from, to }, context);
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
   const knownTags = new Set<string>();

@@ -634,8 +634,14 @@ export interface ParseOptions {
   readonly bound?: readonly BoundValue[] | undefined;
   /** Set by the parser, to learn of a number that is a mistake unless the data is counted from 0. */
   readonly onDoubtfulTime?: (message: string, place: Place) => void;
-  /** Set by the parser for a deletion, to learn of each number or date that the time is compared with. */
-  readonly onTimeBound?: ((text: string, ticks: bigint) => void) | undefined;
+  /** Set by the parser for a deletion, to learn of each time that is compared, and of the literal that it comes from. */
+  readonly onTimeBound?: ((ticks: bigint, literal: TimeLiteral) => void) | undefined;
+}
+
+/** A number or a date as it was typed, and as it was read. */
+export interface TimeLiteral {
+  readonly text: string;
+  readonly ticks: bigint;
 }
 
 export type ParsedStatement = Statement & {

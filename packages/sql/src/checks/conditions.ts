@@ -12,6 +12,7 @@ import {
   placeOver,
   seriesOf,
   timeAt,
+  timeLiteralOf,
   timeOf,
   unquote,
 } from "../grammar/operand.ts";
@@ -106,17 +107,13 @@ function simpleTest(name: FunctionName, subject: Operand, objects: readonly Oper
   for (const object of objects) {
     const value = constantOf(object, options);
     if (isTime || isTag) options.onLiteral?.(isTime ? "compared time" : "tag value", object.place, value);
-    if (isTime && value.kind === "ticks") options.onTimeBound?.(textOfTime(object), value.value);
+    if (isTime && value.kind === "ticks" && options.onTimeBound !== undefined) {
+      const literal = timeLiteralOf(object, value);
+      if (literal !== undefined) options.onTimeBound(value.value, literal);
+    }
     inputs.push({ kind: "constant", value });
   }
   return callOf(name, inputs);
-}
-
-/** Returns a number or a date as it was typed, and an empty text for any other time. */
-function textOfTime(operand: Operand): string {
-  if (operand.kind === "integer") return operand.text;
-  if (operand.kind === "string") return unquote(operand.token).trim();
-  return operand.kind === "date" ? operand.token.image : "";
 }
 
 /** Checks and reads a literal as a comparison with the time does. */
@@ -138,7 +135,8 @@ export function arithmeticOf(left: Operand, sign: IToken, right: Operand, option
   const isTime = left.kind === "time" || left.kind === "date";
   if (isTime && right.kind === "series" && isSpan(right) && tokenMatcher(sign, Prefix)) {
     const start = left.kind === "time" ? left.time : storedTimeOf(left, options);
-    return { kind: "time", time: movedTime(start, sign, right.path, options), place: placeOver(left, right) };
+    const time = movedTime(start, sign, right.path, options);
+    return { kind: "time", time, literal: timeLiteralOf(left, start), place: placeOver(left, right) };
   }
   if (left.kind === "date") checkAfterDate(left, sign, right, options);
   if (isTime && tokenMatcher(sign, Prefix)) checkSpan(right, options);

@@ -1,6 +1,6 @@
 import { PathPattern, RingtideError, splitPath, splitSeries } from "@ringtide/common";
 import type { IToken } from "chevrotain";
-import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression } from "../ast/ast.ts";
+import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression, TimeLiteral } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
 import { parseInt64, parseTimestamp, ticksOf } from "../time/times.ts";
 import { adviceOnDecimal, checkNumericTime } from "../time/typed-times.ts";
@@ -107,7 +107,13 @@ export type Operand =
   | { readonly kind: "integer" | "decimal"; readonly text: string; readonly place: Place }
   /** A date without quotes. It may also be the name of a series. */
   | { readonly kind: "date"; readonly token: IToken; readonly place: Place }
-  | { readonly kind: "time"; readonly time: TimeExpression; readonly place: Place }
+  | {
+      readonly kind: "time";
+      readonly time: TimeExpression;
+      /** The number or date that the time was calculated from. */
+      readonly literal?: TimeLiteral | undefined;
+      readonly place: Place;
+    }
   | {
       readonly kind: "series";
       readonly path: PathText;
@@ -252,6 +258,15 @@ export function timeOf(operand: Operand, options: ParseOptions): TimeExpression 
       throw new Fault("SQL_SEMANTIC", operand.place, advice === undefined ? message : `${message}: ${advice}`);
     }
   }
+}
+
+/** Returns the number or date from which an operand has its `time`, or undefined if it comes from now(). */
+export function timeLiteralOf(operand: Operand, time: TimeExpression): TimeLiteral | undefined {
+  if (operand.kind === "time") return operand.literal;
+  if (time.kind !== "ticks") return undefined;
+  if (operand.kind === "integer") return { text: operand.text, ticks: time.value };
+  if (operand.kind === "string") return { text: unquote(operand.token).trim(), ticks: time.value };
+  return operand.kind === "date" ? { text: operand.token.image, ticks: time.value } : undefined;
 }
 
 /** Converts an unquoted date or the keyword NOW to a time. */

@@ -6,7 +6,7 @@ import type { Call, ParseOptions, Place, TimeUnit } from "../ast/ast.ts";
 import { TIME_FUNCTIONS } from "../catalogue/times.ts";
 import { callWith, type Input, inputOf } from "../checks/calls.ts";
 import type { Arguments } from "../checks/function-calls.ts";
-import { type Operand, placeOf, timeOf, unquote } from "../grammar/operand.ts";
+import { type Operand, placeOf, timeLiteralOf, timeOf, unquote } from "../grammar/operand.ts";
 import { DoubleQuoted, excerpt, Fault, quote, refuse, SingleQuoted } from "../grammar/tokens.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
 import { RESOLUTION_MS } from "./local-clock.ts";
@@ -40,7 +40,7 @@ export function timeCallOf(name: TimeFunction, written: Arguments, place: Place,
   const unit = name === "date_trunc" ? unitOf(inputs[0] as Operand) : undefined;
   const subject = subjectOf(inputs.at(-1), place, session);
   if (subject.kind === "time" && result === "TIMESTAMP")
-    return { kind: "time", time: unit ? truncatedTime(subject.time, unit, place, options) : subject.time, place };
+    return { ...subject, time: unit ? truncatedTime(subject.time, unit, place, options) : subject.time, place };
   const input = inputOf(subject, options, true);
   if (name === "to_timestamp") return callWith(name, [input], place);
   if (input.type === "DOUBLE")
@@ -69,7 +69,8 @@ function subjectOf(operand: Operand | undefined, place: Place, options: ParseOpt
   if (operand === undefined) return { kind: "series", path: { text: "time", place }, isTime: true, place };
   const isQuotedName = operand.kind === "string" && operand.token.tokenType === DoubleQuoted;
   if (operand.kind === "series" || operand.kind === "call" || isQuotedName) return operand;
-  return { kind: "time", time: timeOf(operand, options), place: operand.place };
+  const time = timeOf(operand, options);
+  return { kind: "time", time, literal: timeLiteralOf(operand, time), place: operand.place };
 }
 
 function isUnit(text: string): text is TimeUnit {
