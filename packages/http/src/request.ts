@@ -201,7 +201,10 @@ export class IncomingRequest implements HttpRequest {
     };
     if (!isPlain || !this.#message.complete) return joinChunks(this.#decoded(isText), keep);
     this.#beginRead();
-    const body = (this.#message.read() as Uint8Array | null) ?? Buffer.alloc(0);
+    const chunks = [(this.#message.read() as Uint8Array | null) ?? Buffer.alloc(0)];
+    // From Node.js 26 on, `read` returns one chunk at a time.
+    while (this.#message.readableLength > 0) chunks.push(this.#message.read() as Uint8Array);
+    const body = Buffer.concat(chunks);
     if (isText) checkStartOfText(body);
     return keep(body);
   }

@@ -40,6 +40,14 @@ it("refuses deep JSON before it has all arrived, and does not quote a malformed 
   expect(malformed).toMatch(/^400 .*not valid JSON: Unexpected token 's'$/);
 });
 
+it("reads all chunks of a body that has arrived before the route asks for it", async () => {
+  const { port } = await serve();
+  const head = headOf("POST /text", { "transfer-encoding": "chunked", connection: "close" });
+  const wire = new Wire(port, `${head}6\r\nfirst,\r\n7\r\nsecond,\r\n5\r\nthird\r\n0\r\n\r\n`);
+  await wire.closed;
+  expect(wire.received).toMatch(/\r\nfirst,second,third\n$/);
+});
+
 it("invites a body only when the route reads it", async () => {
   const { port } = await serve();
   const waiting = (start: string, bytes: number) =>
