@@ -10,16 +10,20 @@ import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts
 const NODES = Object.entries(SERVICES).filter(([name]) => name.startsWith("node"));
 const SECRET_FILE = SERVICES.secret.command.at(-1) ?? "";
 
-it("every port is published on loopback only, because the nodes need no password", () => {
+it("every port is published on loopback only, because clients do not use TLS", () => {
   const published = Object.values(SERVICES).flatMap(({ ports = [] }) => ports);
   expect(new Set(published.map((port) => port.split(":")[0]))).toEqual(new Set(["127.0.0.1"]));
+});
+
+it("no service admits other containers without a password", () => {
+  expect(Object.values(SERVICES).flatMap(({ command }) => command.filter((word) => /password/.test(word)))).toEqual([]);
 });
 
 it.each(NODES)("%s starts after the service `secret`, and reads its file", (_, node) => {
   const files = { clusterText: "", engineText: "", clusterFile: "", engineFile: "" };
   const { config, warnings } = loadConfig({ ...files, flags: parseFlags(node.command.slice(1)) });
   expect(warnings).toEqual([]);
-  expect(config).toMatchObject({ internalSecretFile: SECRET_FILE, needsPassword: false });
+  expect(config).toMatchObject({ internalSecretFile: SECRET_FILE, needsPassword: true });
   expect(node.volumes).toEqual(expect.arrayContaining([...SERVICES.secret.volumes]));
   expect(node.depends_on).toEqual({ secret: { condition: "service_completed_successfully" } });
 });

@@ -25,16 +25,7 @@ class NodeContainer extends GenericContainer {
     this.hostConfig.RestartPolicy = { Name: "unless-stopped" };
     this.withNetwork(network)
       .withNetworkAliases(nameOf(node))
-      .withCommand([
-        command,
-        "--cluster_rpc_ip",
-        nameOf(node),
-        "--seed_nodes",
-        seeds,
-        "--internal_secret",
-        SECRET,
-        "--needs_password=false",
-      ])
+      .withCommand([command, "--cluster_rpc_ip", nameOf(node), "--seed_nodes", seeds, "--internal_secret", SECRET])
       .withWaitStrategy(Wait.forHealthCheck())
       .withStartupTimeout(UP_MS);
   }
@@ -73,8 +64,16 @@ export class ContainerCluster {
   }
 
   /** Runs `ringtide` in a node's container. Returns its output. */
-  async run(node: number, ...command: readonly string[]): Promise<string> {
-    const { exitCode, stdout, stderr } = await this.#container(node).exec(["ringtide", ...command]);
+  run(node: number, ...command: readonly string[]): Promise<string> {
+    return this.#run(node, command, {});
+  }
+
+  async setRootPassword(node: number, password: string): Promise<void> {
+    await this.#run(node, ["set-root-password"], { RINGTIDE_NEW_PASSWORD: password });
+  }
+
+  async #run(node: number, command: readonly string[], env: Readonly<Record<string, string>>): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.#container(node).exec(["ringtide", ...command], { env });
     if (exitCode !== 0) throw new Error(`${command.join(" ")} at ${nameOf(node)}: ${stderr}`);
     return stdout;
   }

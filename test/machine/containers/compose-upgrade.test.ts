@@ -15,14 +15,17 @@ import { PREVIOUS } from "../../upgrade/support/releases.ts";
 /* Runs the flags of the Compose file without a container engine. Network namespaces stand in for the containers. */
 
 const READY = "ready: clients on";
+const ROOT = { user: "root", password: "the password of root" } as const;
 
-async function findingsAt({ rpc }: NodeProcess): Promise<string[]> {
-  const { problems, remarks = [] } = await operate(parseAddress(rpc), { do: "doctor" });
+type Login = typeof ROOT;
+
+async function findingsAt({ rpc }: NodeProcess, login?: Login): Promise<string[]> {
+  const { problems, remarks = [] } = await operate(parseAddress(rpc), { do: "doctor" }, login);
   return [...problems.map(({ problem }) => problem), ...remarks.map(({ remark }) => remark)];
 }
 
-async function query({ rpc }: NodeProcess, sql: string): Promise<unknown[]> {
-  const session = await connect({ addresses: [rpc], ...NO_TIMEOUTS });
+async function query({ rpc }: NodeProcess, sql: string, login?: Login): Promise<unknown[]> {
+  const session = await connect({ addresses: [rpc], ...login, ...NO_TIMEOUTS });
   try {
     return (await (await session.execute(sql)).toArray()).map(({ values }) => values[0]);
   } finally {
@@ -31,7 +34,7 @@ async function query({ rpc }: NodeProcess, sql: string): Promise<unknown[]> {
 }
 
 it.runIf(canTest("the upgrade of a Compose cluster", "namespaces"))(
-  "a Compose cluster of the previous release adopts the shared secret, with which a fourth node then joins",
+  "a Compose cluster of the previous release adopts the shared secret, needs a password, and admits a fourth node",
   async () => {
     const directory = temporaryDirectory();
     onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -49,10 +52,10 @@ it.runIf(canTest("the upgrade of a Compose cluster", "namespaces"))(
     await Promise.all(seeds.map((node) => node.startAs("released", ["--http_needs_password", "false"])));
     await query(first, "INSERT INTO root.home.kitchen(time, temperature) VALUES (1, 21.5)");
 
-    const { needs_password = "", internal_secret_file } = parseFlags(SERVICES.node1.command.slice(1));
+    const { internal_secret_file } = parseFlags(SERVICES.node1.command.slice(1));
     const file = `${directory}/${internal_secret_file}`;
     const start = (node: NodeProcess): Promise<void> => {
-      node.startWith({ settings: { needs_password, internal_secret_file: file } });
+      node.startWith({ settings: { internal_secret_file: file } });
       return node.prints(READY);
     };
     mkdirSync(`${directory}/secret`);
@@ -66,8 +69,12 @@ it.runIf(canTest("the upgrade of a Compose cluster", "namespaces"))(
 
     const shared = readFileSync(file, "utf8");
     await expect.poll(async () => (await runScript("secret.sh", ["--data", third.dataDirectory])).out).toBe(shared);
-    await expect.poll(async () => (await findingsAt(first)).join()).not.toMatch(/secret|cluster-open/);
+    await expect.poll(() => findingsAt(first).catch(String)).toContain("ringtide set-root-password");
+    const inContainer = { through: network.commandOf(1), env: { RINGTIDE_NEW_PASSWORD: ROOT.password } };
+    const { code, err } = await runScript("set-root-password.sh", ["--data", first.dataDirectory], inContainer);
+    expect(code, err).toBe(0);
+    await expect.poll(async () => (await findingsAt(first, ROOT)).join()).not.toMatch(/secret|cluster-open/);
     await start(fourth);
-    expect(await query(fourth, "SELECT temperature FROM root.home.kitchen")).toEqual([21.5]);
+    expect(await query(fourth, "SELECT temperature FROM root.home.kitchen", ROOT)).toEqual([21.5]);
   },
 );

@@ -5,6 +5,7 @@ import { hasEngine } from "./engine.ts";
 /** The first run installs the project's tools in the image. */
 const BUILD_MS = 900_000;
 const MOST_MS = 300_000;
+const PASSWORD = "the password of root";
 
 /** Enough devices for every group to own some. */
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.boxes.d${i}`);
@@ -63,5 +64,13 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
     expect(await cluster.stop(2)).toBe(0);
     await cluster.restart(2);
     await cluster.whole();
+  });
+
+  it("other containers are refused until root has a password, and then log in with it", async () => {
+    const count = ["sql", "-h", "node2", "--format", "csv", "-e", `SELECT count(value) FROM ${DEVICES[0]}`];
+    await expect(cluster.run(1, ...count)).rejects.toThrow("ringtide set-root-password");
+    await cluster.setRootPassword(3, PASSWORD);
+    expect(await cluster.run(1, ...count, "-u", "root", "-pw", PASSWORD)).toContain(`\n${rounds}`);
+    await expect(cluster.run(1, ...count)).rejects.toThrow("requires a login");
   });
 });
