@@ -103,18 +103,28 @@ const POSITIONS = new Int32Array(MAX_BLOCK_ROWS);
 const FIRST_IDS = new Uint32Array(MAX_BLOCK_ROWS);
 const SHAPES = new Int32Array(MAX_BLOCK_ROWS);
 
-/** A pack has its devices in another order than the selection. Only in short loops do the cache misses overlap. */
-function lookUpMembers(selection: Selection, { members, deviceIds, firstSeriesIds }: Pack): void {
+/**
+ * Returns the range of members in which the selected ones are. A pack has its devices in another order than the selection,
+ * and only in short loops do the cache misses overlap.
+ */
+function lookUpMembers(selection: Selection, { members, deviceIds, firstSeriesIds }: Pack): [from: number, to: number] {
   const { firstIds, shapeOf } = selection;
-  for (let member = 0; member < members; member++)
-    POSITIONS[member] = selection.positionOf(deviceIds[member] as number);
-  if (firstSeriesIds === undefined) return;
+  let from = members;
+  let to = 0;
   for (let member = 0; member < members; member++) {
+    const at = selection.positionOf(deviceIds[member] as number);
+    POSITIONS[member] = at;
+    if (at < 0) continue;
+    if (to === 0) from = member;
+    to = member + 1;
+  }
+  for (let member = from; firstSeriesIds !== undefined && member < to; member++) {
     const at = POSITIONS[member] as number;
     if (at < 0) continue;
     FIRST_IDS[member] = firstIds[at] as number;
     SHAPES[member] = shapeOf[at] as number;
   }
+  return [from, to];
 }
 
 /** Finds the members of packs that a pass needs. */
@@ -154,13 +164,13 @@ export class PackViews {
     const isCovered = pass.covers(pack.firstTime, pack.lastTime);
     const bySeries = new Map<Shape["series"], PackView>();
     const only = selection.lists.size === 1 ? selection.shapes[0] : undefined;
-    lookUpMembers(selection, pack);
+    const [from, to] = lookUpMembers(selection, pack);
     let view: PackView | undefined;
     // A member with the previous one's shape has the same columns, if its ids are shifted alike.
     let shape = -1;
     let shift = 0;
     let start = 0;
-    for (let member = 0; member < pack.members; member++)
+    for (let member = from; member < to; member++)
       for (let at = POSITIONS[member] as number; at >= 0; at = nextListing?.[at] ?? -1) {
         if (isRead[at] === 0) continue;
         if (!isCovered && !pass.overlaps(at, firstTimes[member] as number, lastTimes[member] as number)) continue;

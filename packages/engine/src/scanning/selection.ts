@@ -19,6 +19,8 @@ export interface Shape {
 
 /** Ids are never reused, so they may be sparse. An array by id may be this many times as long as the selection. */
 const MAX_ID_SPREAD = 64;
+/** The filter of sparse ids has at least 2 to this power entries for each device. */
+const FILTER_BITS = 5;
 export const DEVICES_PER_STEP = 4096;
 /** A selection is not kept if it lists more ids for each device than this. */
 const MAX_KEPT_IDS = 16;
@@ -55,6 +57,8 @@ export class Selection {
   /** The first position of each device, plus 1: by its id minus `#minId`, or in the map if the ids are sparse. */
   readonly #dense: Uint32Array;
   readonly #sparse: Map<number, number> | undefined;
+  /** 1 at the low bits of each id in the map. It spares most searches for the other members of a pack. */
+  readonly #filter: Uint8Array;
   readonly #minId: number;
 
   private constructor(deviceIds: Uint32Array) {
@@ -69,6 +73,7 @@ export class Selection {
     this.#minId = min;
     this.#sparse = max - min < MAX_ID_SPREAD * length ? undefined : new Map();
     this.#dense = new Uint32Array(this.#sparse === undefined ? Math.max(0, max - min + 1) : 0);
+    this.#filter = new Uint8Array(this.#sparse === undefined ? 0 : 2 ** (Math.ceil(Math.log2(length)) + FILTER_BITS));
     this.#index();
   }
 
@@ -83,7 +88,10 @@ export class Selection {
         this.nextListing[at] = next;
       }
       if (this.#sparse === undefined) this.#dense[id - this.#minId] = at + 1;
-      else this.#sparse.set(id, at + 1);
+      else {
+        this.#sparse.set(id, at + 1);
+        this.#filter[id & (this.#filter.length - 1)] = 1;
+      }
     }
   }
 
@@ -144,6 +152,8 @@ export class Selection {
   ): void {
     let steps: readonly number[] | undefined;
     let shape = 0;
+    // The table has the devices in another order. Only in a short loop do the cache misses overlap.
+    for (let at = from; at < to; at++) this.firstIds[at] = table.firstSeriesIdOf(this.deviceIds[at] as number);
     for (let at = from; at < to; at++) {
       const id = this.deviceIds[at] as number;
       const series = seriesOf(at);
@@ -153,11 +163,9 @@ export class Selection {
         shape = numbers.get(own) ?? this.shapes.length;
         if (shape === this.shapes.length) numbers.set(own, this.#addShape(at, series, own));
       }
-      const firstId = table.firstSeriesIdOf(id);
       this.requested[at] = at;
       this.shapeOf[at] = shape;
-      this.firstIds[at] = firstId;
-      if (firstId !== NO_ID) continue;
+      if (this.firstIds[at] !== NO_ID) continue;
       const device = table.device(id);
       const start = this.#addList(at, own.length);
       for (let i = 0; i < own.length; i++) this.#listedIds[start + i] = seriesIdAt(device, own[i] as number);
@@ -217,7 +225,8 @@ export class Selection {
 
   /** The first position of a device, or -1. */
   positionOf(deviceId: number): number {
-    if (this.#sparse !== undefined) return (this.#sparse.get(deviceId) ?? 0) - 1;
+    if (this.#sparse !== undefined)
+      return this.#filter[deviceId & (this.#filter.length - 1)] === 1 ? (this.#sparse.get(deviceId) ?? 0) - 1 : -1;
     const place = deviceId - this.#minId;
     return place >= 0 && place < this.#dense.length ? ((this.#dense[place] as number) | 0) - 1 : -1;
   }
