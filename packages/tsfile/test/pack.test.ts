@@ -16,7 +16,7 @@ import {
   valueAt,
 } from "../src/index.ts";
 
-const { DOUBLE, TEXT } = DataType;
+const { DOUBLE, INT64, TEXT } = DataType;
 const VERSION = 3;
 const MEMBERS = [
   {
@@ -89,6 +89,35 @@ it.each([0, 1])("a scan gets each member's own times, if members are alike and o
   for (const first of [0, 1]) {
     const times = rows.decodeTimes(first, members.length, new DecodeBuffer().allocate);
     expect(Array.from(times)).toEqual(members.slice(first).flat());
+  }
+  for (const [member, own] of members.entries())
+    expect(Array.from(rows.decodeTimes(member, member + 1, new DecodeBuffer().allocate))).toEqual(own);
+});
+
+const INTEGERS: Record<string, (row: number) => bigint> = {
+  "small integers": (row) => BigInt(((row * 37) % 101) - 50),
+  "a counter": (row) => BigInt(row * row),
+  "the limits of 32 bits": (row) => (row % 3 === 0 ? -(2n ** 31n) : 2n ** 31n - 1n),
+  "a counter that passes 32 bits": (row) => 2n ** 31n + BigInt(row - 1500),
+};
+
+it.each(Object.entries(INTEGERS))("a scan decodes %s, with any share of nulls", (_, integerAt) => {
+  const times = timesFromBigints(Array.from({ length: 3001 }, (_, row) => BigInt(row)));
+  for (const nullEvery of [1, 2, 10, 3000, Number.POSITIVE_INFINITY]) {
+    const values = Array.from(times.offsets, (row) => ((row + 1) % nullEvery === 0 ? null : integerAt(row)));
+    const builder = new PackBuilder(0n, [INT64, DOUBLE]);
+    const columns = [columnFromValues(INT64, values), columnFromValues(DOUBLE, Array.from(times.offsets))];
+    builder.add({ id: 1, slot: 0 }, [1, 2], [{ batch: { rows: values.length, times, columns }, from: 0, to: 3001 }]);
+    const rows = open(builder.finish(VERSION));
+    for (const [from, to] of [
+      [0, 3001],
+      [7, 2000],
+      [2990, 3001],
+    ] as const) {
+      const column = rows.decodeRows(0, from, to, new DecodeBuffer().allocate);
+      const expected = values.slice(from, to);
+      expect(expected.map((_, row) => valueAt(column, row))).toEqual(expected);
+    }
   }
 });
 

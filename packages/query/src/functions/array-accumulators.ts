@@ -85,7 +85,7 @@ function sumValues(values: Float64Array, present: Uint8Array | undefined, from: 
 /** `SUMMED_ROWS` integers with this many bits and a sign have a sum of 32 bits. */
 const SMALL_BITS = 19;
 /** Running totals pay if the runs cover at least this share of their rows. */
-const MIN_COVERED_SHARE = 1 / 2;
+const MIN_COVERED_SHARE = 1 / 4;
 
 /** For each row, the sum modulo 2^32 and the number of the values before it. An update does not pause, so all share these. */
 let totals = new Int32Array(0);

@@ -1,11 +1,11 @@
-import { bitsOfByte, pooledValues, presenceBytes, wordsOf } from "../columns.ts";
+import { type allocateValues, bitsOfByte, pooledValues, presenceBytes, wordsOf } from "../columns.ts";
 import { Encoding, Presence } from "../encoding/codes.ts";
 import { readBits } from "../encoding/columns.ts";
 import { decodeInt32s, decodeLowWords } from "../encoding/integers.ts";
 import { POWERS } from "../encoding/reals.ts";
 import type { Source } from "../encoding/streams.ts";
 import { takeEncodedTexts } from "../encoding/texts.ts";
-import { numbers } from "../loops.ts";
+import { longs, loops, numbers } from "../loops.ts";
 import { type Column, DataType, hasBytes, isBytesType, MAX_BLOCK_ROWS } from "../types.ts";
 import type { BlockHeader } from "./header.ts";
 
@@ -19,6 +19,38 @@ import type { BlockHeader } from "./header.ts";
  */
 export function decodeNarrow(source: Source, header: BlockHeader, column: number, end: number): number | undefined {
   return header.presence(column) === Presence.ALL ? decodeValues(source, header, column, end) : undefined;
+}
+
+/** Like `decodeNarrow`, but returns a whole INT64 column, which may have nulls. It adds up only the low words. */
+export function decodeNarrowIntegers(
+  source: Source,
+  header: BlockHeader,
+  column: number,
+  allocate: typeof allocateValues,
+): Column | undefined {
+  const { rows } = header;
+  const count = header.count(column);
+  if (header.type(column) !== DataType.INT64 || count === 0) return undefined;
+  const present = count === rows ? undefined : readBits(source, rows, count);
+  if (decodeValues(source, header, column, count) === undefined) return undefined;
+  source.finish();
+  const values = allocate(DataType.INT64, rows).values as BigInt64Array;
+  if (present === undefined) {
+    loops.widen(0, rows);
+    wordsOf(values).set(longs.subarray(0, 2 * rows));
+  } else spreadIntegers(present, rows, wordsOf(values));
+  return { type: DataType.INT64, values, present };
+}
+
+/** It has no branch on the bits, which the processor could not predict. */
+function spreadIntegers(present: Uint8Array, rows: number, words: Int32Array): void {
+  for (let row = 0, next = 0; row < rows; row++) {
+    const mask = ((present[row >>> 3] as number) << (31 - (row & 7))) >> 31;
+    const value = (numbers[next] as number) & mask;
+    words[row << 1] = value;
+    words[(row << 1) + 1] = value >> 31;
+    next -= mask;
+  }
 }
 
 /** The position among the stored values of each row that is being taken. */

@@ -3,7 +3,7 @@ import { abridgedHeader } from "../block/abridged-headers.ts";
 import { columnIn, openHeader } from "../block/block.ts";
 import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
-import { takeNarrow } from "../block/narrow-columns.ts";
+import { decodeNarrowIntegers, takeNarrow } from "../block/narrow-columns.ts";
 import { allocateValues, pooledValues, presenceBytes, valuesOver, widthOf } from "../columns.ts";
 import { statisticsAs, widensTo } from "../conversion.ts";
 import { readBits } from "../encoding/columns.ts";
@@ -375,9 +375,13 @@ export class PackRows {
 
   /** The rows [from, to) of a column, for a scan. It keeps nothing, and may return memory from `allocate`. */
   decodeRows(column: number, from: number, to: number, allocate: typeof allocateValues): Column {
-    const { rows } = this.pack.header;
+    const { header } = this.pack;
+    const { rows } = header;
     if (FEW_ROWS_SHARE * (to - from) <= rows) return this.take(column, rowNumbers(from, to));
-    const all = this.#columns[column] ?? this.#decode(column + 1, allocate);
+    const all =
+      this.#columns[column] ??
+      this.#read(column + 1, (source) => decodeNarrowIntegers(source, header, column + 1, allocate)) ??
+      this.#decode(column + 1, allocate);
     return to - from === rows ? all : sliceColumn(all, from, to);
   }
 
@@ -387,9 +391,7 @@ export class PackRows {
     const from = starts[first] as number;
     const to = starts[end] as number;
     if (this.#times !== undefined) return this.#times.subarray(from, to);
-    const stored = hasRegularTimes
-      ? allocate(DataType.DOUBLE, to - from)
-      : sliceColumn(this.#decode(0, allocate), from, to);
+    const stored = hasRegularTimes ? allocate(DataType.DOUBLE, to - from) : this.#timeDifferences(from, to, allocate);
     const times = stored.values as Float64Array;
     for (let member = first; member < end; member++) {
       const at = (starts[member] as number) - from;
@@ -409,6 +411,13 @@ export class PackRows {
       columns: types.map((_, column) => this.column(column)),
     };
     return this.#all;
+  }
+
+  #timeDifferences(from: number, to: number, allocate: typeof allocateValues): Column {
+    const { header } = this.pack;
+    const areFew = FEW_ROWS_SHARE * (to - from) <= header.rows;
+    const few = areFew ? this.#read(0, (source) => decodeDecimalRange(source, header, 0, from, to)) : undefined;
+    return few ?? sliceColumn(this.#decode(0, allocate), from, to);
   }
 
   /** True if a member has the same times as the one before it, and enough of them to copy. */
