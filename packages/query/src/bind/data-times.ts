@@ -197,7 +197,8 @@ export class DataTimes {
     const read = {
       items,
       keys: [],
-      descending: false,
+      // The order changes no first time. With that of the statement, a replica may select the devices once for both.
+      descending: select.descending,
       windows: undefined,
       maxRows: undefined,
       reversesSets: false,
