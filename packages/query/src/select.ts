@@ -13,7 +13,7 @@ import { hasNeedlessQuotes, resolveQuotes } from "./bind/quoted-names.ts";
 import { throwIfAborted } from "./budget.ts";
 import { hasTagSets, runPlanInSteps, sharesColumns } from "./coordinator/execute.ts";
 import { explain, WatchedSteps } from "./coordinator/explain.ts";
-import { closingBatches, QueryRun } from "./coordinator/reply.ts";
+import { ClosingBatches, QueryRun } from "./coordinator/reply.ts";
 import { show } from "./coordinator/show.ts";
 import { sourcesOf } from "./coordinator/sources.ts";
 import type { Plan } from "./model.ts";
@@ -135,7 +135,7 @@ function* runSelect(
     ...(foundNothing === true ? answerOfNothing(plan) : answer),
     columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
     ...(last !== undefined && { lastNames: last.names }),
-    batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
+    batches: new ClosingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
     finalNotes: () => notesOnFindings(run, binder.statement),
     sources: () => sourcesOf(select, rows, planned.found),
   };

@@ -19,7 +19,7 @@ import { Catalog } from "./catalog.ts";
 import { requiredTagKeys, tagKeysIn } from "./deletion-keys.ts";
 import { batchRows } from "./keyed-rows.ts";
 import { closestName, hintOnKeys } from "./missing-paths.ts";
-import { closingBatches, plainFragment, QueryRun, showResult } from "./reply.ts";
+import { ClosingBatches, plainFragment, QueryRun, showResult } from "./reply.ts";
 import { openTagLists } from "./tag-lists.ts";
 
 /** Each group counts an equal share of this many devices. */
@@ -45,7 +45,7 @@ export async function explainDeletion(
     yield rows;
   };
   const types = COLUMNS.map(({ type }) => type);
-  return { ...showResult(COLUMNS), batches: closingBatches(run, batchRows(all(), types)) };
+  return { ...showResult(COLUMNS), batches: new ClosingBatches(run, batchRows(all(), types)) };
 }
 
 /** Throws if no series has one of the `requiredTagKeys`. Another unknown key gets a note. */

@@ -6,7 +6,7 @@ import { DataType } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
 import { type ColumnEntry, fieldsIn, partsOfKey } from "../summary-rows.ts";
 import { batchRows, type KeyedRow } from "./keyed-rows.ts";
-import { closingBatches, type QueryRun, showResult } from "./reply.ts";
+import { ClosingBatches, type QueryRun, showResult } from "./reply.ts";
 
 type Summaries = AsyncIterable<readonly KeyedRow[]>;
 type Row = readonly (string | null)[];
@@ -25,7 +25,7 @@ export function measurementColumns(run: QueryRun, statement: SummaryStatement, s
   const columns = NAMES.map((name) => ({ name, type: DataType.TEXT }));
   const types = columns.map(({ type }) => type);
   const batches = batchRows(columnRows(run, statement, summaries), types);
-  return { ...showResult(columns), batches: closingBatches(run, batches) };
+  return { ...showResult(columns), batches: new ClosingBatches(run, batches) };
 }
 
 async function* columnRows(run: QueryRun, statement: SummaryStatement, summaries: Summaries): AsyncGenerator<Row[]> {

@@ -26,14 +26,10 @@ import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, 
 import type { Note } from "../note.ts";
 import { GroupStream, type StreamingRun } from "./group-stream.ts";
 
-/** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
-export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
-  return new ClosingBatches(run, batches);
-}
-
 type BatchStep = IteratorResult<ColumnBatch>;
 
-class ClosingBatches implements AsyncIterableIterator<ColumnBatch> {
+/** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
+export class ClosingBatches implements AsyncIterableIterator<ColumnBatch> {
   readonly #run: QueryRun;
   readonly #batches: AsyncGenerator<ColumnBatch>;
 

@@ -24,7 +24,7 @@ import { explainDeletion } from "./explain-deletion.ts";
 import { batchRows, type KeyedRow, limitKeys, mergeByKey, rowsOf } from "./keyed-rows.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { noteUnknownKey } from "./missing-paths.ts";
-import { closingBatches, type GroupReply, plainFragment, type QueryRun, showResult } from "./reply.ts";
+import { ClosingBatches, type GroupReply, plainFragment, type QueryRun, showResult } from "./reply.ts";
 import { summary } from "./summary.ts";
 import { openTagLists } from "./tag-lists.ts";
 
@@ -104,7 +104,7 @@ function oneNumber(run: QueryRun, number: Promise<number>): ResultSet {
     yield [[await number]];
   };
   const batches = batchRows(rows(), [INT32]);
-  return { ...showResult([{ name: "count", type: INT32 }]), batches: closingBatches(run, batches) };
+  return { ...showResult([{ name: "count", type: INT32 }]), batches: new ClosingBatches(run, batches) };
 }
 
 function maxRows(offset: number, limit: number | undefined): number | undefined {
@@ -120,7 +120,7 @@ function texts(run: QueryRun, names: readonly string[], rows: Rows): ResultSet {
 }
 
 function textResult(run: QueryRun, names: readonly string[], batches: AsyncGenerator<ColumnBatch>): ResultSet {
-  return { ...showResult(names.map((name) => ({ name, type: TEXT }))), batches: closingBatches(run, batches) };
+  return { ...showResult(names.map((name) => ({ name, type: TEXT }))), batches: new ClosingBatches(run, batches) };
 }
 
 async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGenerator<KeyedRow[]> {
@@ -350,7 +350,7 @@ async function countTimeseries(
     return texts(run, ["column", "count"], asTexts(sums));
   }
   const batches = batchRows(oneCount(sums), [INT32]);
-  return { ...showResult([{ name: "count", type: INT32 }]), batches: closingBatches(run, batches) };
+  return { ...showResult([{ name: "count", type: INT32 }]), batches: new ClosingBatches(run, batches) };
 }
 
 async function* sumByKey(rows: KeyedRows): AsyncGenerator<[string, number][]> {

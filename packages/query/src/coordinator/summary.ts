@@ -9,7 +9,7 @@ import { ALL_TIMES } from "../ranges.ts";
 import { nodesListedAs, packed } from "../summary-rows.ts";
 import { type KeyedRow, mergeByKey } from "./keyed-rows.ts";
 import { measurementColumns, policyPaths } from "./measurement-columns.ts";
-import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
+import { ClosingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
 
 type Rows = AsyncIterable<readonly KeyedRow[]>;
 
@@ -20,7 +20,7 @@ export function summary(run: QueryRun, statement: SummaryStatement): ResultSet {
     return measurementColumns(run, statement, summaryRows(run, { ...statement, databases: paths }));
   }
   const columns = ["key", "details"].map((name) => ({ name, type: DataType.TEXT }));
-  return { ...showResult(columns), batches: closingBatches(run, batchesOf(run, summaryRows(run, statement))) };
+  return { ...showResult(columns), batches: new ClosingBatches(run, batchesOf(run, summaryRows(run, statement))) };
 }
 
 /** A row may be long, so batches are no larger than what arrives. */
