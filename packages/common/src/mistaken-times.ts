@@ -184,9 +184,8 @@ export function doubtOnBound(
   const yearText = /^(\d{4})[-/.]/.exec(text)?.[1];
   if (yearText !== undefined) {
     const year = Number(yearText);
-    // Nanoseconds end in 2262.
-    const isLimit = [0, 1, 50, 99].includes(year % 100) || (year >= 2260 && year <= 2262);
-    if (isLimit || (year > 1600 && year < 2100)) return undefined;
+    // A mistyped date of this century still ends in 02 to 49. Limits such as 0001, 2100, 2262 and 9999 do not.
+    if (year % 100 < 2 || year % 100 > 49 || (year > 1600 && year < 2100)) return undefined;
     return doubt(year < 1600 ? "start" : "end", `is in the year ${year}`);
   }
   if (!/^\d+$/.test(text) || BigInt(text) < 2n) return undefined;

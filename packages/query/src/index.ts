@@ -48,6 +48,7 @@ export {
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export { Margin } from "./operators/meters/margin.ts";
 export { type PartitionedBatch, partitioned } from "./partitions.ts";
+export { withCalculatedBounds } from "./plan/calculated-bounds.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { possibleTimeRanges, timeRangesOf } from "./plan/time-ranges.ts";

@@ -1,17 +1,8 @@
-import type { TimeRange } from "@ringtide/engine";
+import { ALL_TIMES, earlier, later, type TimeRange } from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
-export function earlier(a: bigint, b: bigint): bigint {
-  if (a < b) return a;
-  return b;
-}
+export { ALL_TIMES, earlier, later };
 
-export function later(a: bigint, b: bigint): bigint {
-  if (a < b) return b;
-  return a;
-}
-
-export const ALL_TIMES: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 export const NO_TIMES: TimeRange = { from: MAX_TIME, to: MIN_TIME };
 
 export function isEmptyRange(range: TimeRange): boolean {

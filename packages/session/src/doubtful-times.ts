@@ -1,4 +1,5 @@
 import {
+  type DoubtfulBound,
   doubtOnBound,
   endOf1970,
   hasCode,
@@ -8,9 +9,10 @@ import {
   splitPath,
   ticksOf,
 } from "@ringtide/common";
-import { earlier, later, possibleTimeRanges, type TimeRange } from "@ringtide/query";
+import { earlier, later, possibleTimeRanges, type TimeRange, withCalculatedBounds } from "@ringtide/query";
 import {
   type DeleteDataStatement,
+  type Expression,
   fixTime,
   levelsOf,
   NOWHERE,
@@ -18,7 +20,6 @@ import {
   parse,
   type SelectStatement,
   type Statement,
-  withCalculatedTimes,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { View } from "./access/view.ts";
@@ -50,11 +51,10 @@ export function doubtsOn(statement: ParsedStatement, now: bigint, precision: Pre
 
 function doubtsOnBounds(deletion: DeleteDataStatement, now: bigint, precision: Precision): readonly TimeDoubt[] {
   const bounds = [...(deletion.doubtfulBounds ?? [])];
-  const noteResult = (ticks: bigint): void => {
-    const bound = doubtOnBound(`${ticks}`, ticks, precision, `+${ticks}`);
-    if (bound !== undefined) bounds.push(bound);
+  const noteResult = (ticks: bigint, bound: Expression): void => {
+    for (const doubt of doubtsOnCalculation(ticks, bound, precision)) bounds.push({ ...doubt, ticks });
   };
-  const condition = deletion.rowCondition && withCalculatedTimes(deletion.rowCondition, noteResult);
+  const condition = deletion.rowCondition && withCalculatedBounds(deletion.rowCondition, now, noteResult);
   if (bounds.length === 0) return [];
   const ranges = condition === undefined ? [deletedRange(deletion, now)] : possibleTimeRanges(condition, now);
   const byStart = Map.groupBy(ranges, ({ from }) => from);
@@ -70,6 +70,26 @@ function doubtsOnBounds(deletion: DeleteDataStatement, now: bigint, precision: P
       .filter(({ from, to }) => from <= to)
       .map((range) => ({ range, message, ...(unless.from <= unless.to && { unless }) }));
   });
+}
+
+/** Examines the times that a bound is calculated from, or else its result, unless its first number has a plus sign. */
+function doubtsOnCalculation(ticks: bigint, bound: Expression, precision: Precision): readonly DoubtfulBound[] {
+  const constants = constantsIn(bound);
+  const times = constants.flatMap(({ value, literal }) =>
+    value.kind === "text" && value.ticks !== undefined ? { text: value.value, ticks: value.ticks } : (literal ?? []),
+  );
+  const first = constants[0]?.value;
+  const isSigned = first?.kind === "integer" && first.text?.startsWith("+") === true;
+  // The parser has examined the time of a simple comparison.
+  const isSimple = bound.kind === "constant" && first?.kind === "ticks";
+  if (times.length === 0 && !isSigned && !isSimple) times.push({ text: `${ticks}`, ticks });
+  const exact = ticks < 0n ? `${ticks}` : `+${ticks}`;
+  return times.flatMap((time) => doubtOnBound(time.text, time.ticks, precision, exact) ?? []);
+}
+
+function constantsIn(expression: Expression): readonly Extract<Expression, { kind: "constant" }>[] {
+  if (expression.kind === "call") return expression.inputs.flatMap(constantsIn);
+  return expression.kind === "constant" ? [expression] : [];
 }
 
 function deletedRange({ from, to }: DeleteDataStatement, now: bigint): TimeRange {

@@ -136,6 +136,18 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
 
   const usual = String(1_779_000_000_000n * perMs);
   const starts = ["46384", "30", usual.slice(0, -1), usual.slice(0, -2)];
+  const hour = 3_600_000n * perMs;
+  const computedFrom = (date: string, sign: string) => [
+    `time ${sign} cast('${date}' AS TIMESTAMP)`,
+    `time ${sign} date_trunc('day', cast('${date}' AS TIMESTAMP))`,
+    `time ${sign} ${date} + ${hour}`,
+    `time ${sign} ${hour} + ${date} AND v > 0`,
+    `NOT ${date} - 24 * ${hour} ${sign} time`,
+    `time - ${date} ${sign} ${hour}`,
+    `time + ${hour} ${sign} ${date}`,
+    `date_trunc('day', time) ${sign} ${date}`,
+    `to_timestamp(time) ${sign} '${date}'`,
+  ];
   const ends = precision === "ns" ? ["2206-05-15"] : [`${usual}0`, "2206-05-15", "'3026-05-15 10:00'"];
 
   it.each([
@@ -156,6 +168,17 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
       `time BETWEEN ${start} AND now() + 1000d`,
     ]),
     ...(precision === "ns" ? [] : ["time > 0026-12-28 + 1d", `time < ${usual}0 - 1000`]),
+    ...(precision === "ns" ? [] : ["0026-12-28"]).flatMap((date) => computedFrom(date, ">")),
+    ...computedFrom("2206-05-15", "<"),
+    ...starts.flatMap((start) => [
+      `time > to_timestamp(${start}) + ${hour}`,
+      `time > cast('${start}' AS INT64)`,
+      `time BETWEEN ${start} AND ${usual} + 1000`,
+      `time BETWEEN to_timestamp(${start}) AND ${usual} + 1000`,
+    ]),
+    "time > now() / 1000",
+    `time BETWEEN ${usual} - 1000 AND 2206-05-15`,
+    `NOT time NOT BETWEEN ${usual} - 1000 AND 2206-05-15`,
     "time < 2206-05-15 + 1d",
     "time < date_trunc('month', '2206-05-15')",
   ])("refuses to delete the points of 2026 WHERE %s", async (condition) => {
@@ -177,6 +200,14 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
     ["time < 9223372036854775807", []],
     ["time < 2199-12-31", [4]],
     ["time < 2262-04-11", []],
+    ["time < cast('2199-12-31' AS TIMESTAMP)", [4]],
+    ["time > cast('1970-01-01' AS TIMESTAMP)", []],
+    ["time > cast('2206-05-15' AS TIMESTAMP)", [1, 2, 3]],
+    [`time > 1975-01-01 + ${hour}`, [1]],
+    [`time > to_timestamp(+46384) + ${hour}`, [1]],
+    [`time - ${usual} > ${hour}`, [1, 2, 3]],
+    [`time BETWEEN 0 AND ${usual} + 1000`, [4]],
+    ["date_trunc('day', time) < 2026-01-01", [3, 4]],
     ["v > 46384 OR v = 3", [1, 2, 4]],
     ["time > to_timestamp(+46384)", [1]],
     ["time < to_timestamp(46384) + 1d", [2, 3, 4]],

@@ -43,7 +43,6 @@ export {
   type TypedInput,
 } from "./catalogue/result-types.ts";
 export { RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
-export { withCalculatedTimes } from "./checks/compared-times.ts";
 export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
 export { isKnownSetting } from "./checks/definitions.ts";
 export { isDeletion, notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";

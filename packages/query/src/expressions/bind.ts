@@ -1,10 +1,11 @@
 import { assert } from "@ringtide/common";
 import { completeParameters, type Expression } from "@ringtide/sql";
-import { DataType, type SeriesType } from "@ringtide/tsfile";
+import { DataType, type SeriesType, type Value, valueAt } from "@ringtide/tsfile";
+import { atOnce } from "../work.ts";
 import type { BoundExpression, Program, WindowEnds } from "./bound.ts";
 import { withFittingTypes } from "./missing.ts";
 import { isOperand, isTime } from "./operands.ts";
-import { programOf } from "./program.ts";
+import { ONE_ROW, programOf } from "./program.ts";
 
 /** The batch column that an operand refers to. */
 interface OperandColumn {
@@ -31,6 +32,11 @@ export function conditionFor(expression: Expression, columns: OperandColumns): P
   return compiledFor(expression, columns, (bound) =>
     programOf(bound.kind === "missing" ? { kind: "missing", type: DataType.BOOLEAN } : bound),
   );
+}
+
+/** Evaluates an expression that reads neither a series nor the time. Time expressions must already be resolved. */
+export function constantOf(expression: Expression): Value | null {
+  return valueAt(atOnce(programFor(expression, []).begin()(ONE_ROW)), 0);
 }
 
 /** Like `programFor`, but with a custom compiler, which must check the types. */

@@ -198,7 +198,7 @@ class ProgramBuilder {
   }
 }
 
-const ONE_ROW: ColumnBatch = { rows: 1, times: undefined, columns: [] };
+export const ONE_ROW: ColumnBatch = { rows: 1, times: undefined, columns: [] };
 
 const TO_DOUBLES = ofColumns([0], ([column], _, allocate) => {
   assert(column !== undefined, "the input column exists");

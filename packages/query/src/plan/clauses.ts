@@ -7,7 +7,7 @@ import {
   type Expression,
   expressionsOf,
   type FillItem,
-  fillsWithPrevious,
+  fillNeedsLookBack,
   isAggregate,
   isChoice,
   isGroupKey,
@@ -166,13 +166,11 @@ export function lookBackOf(
   keys: readonly string[],
   { now, rules = OWN_RULES }: QueryOptions,
 ): LookBack | undefined {
-  const { fill, timeWindows, input } = select;
-  if (!fillsWithPrevious(fill)) return undefined;
+  const { timeWindows, input, isSingleTime, shape } = select;
+  const rows = { windows: timeWindows?.kind, isSingleTime, hasTagSets: shape === "sets" };
+  if (!fillNeedsLookBack(select, rows)) return undefined;
   if (rules.fillsFromOutside !== "always" || select.fillsWithinRange === true) return undefined;
-  if (input.of !== "series" || input.rowMarker !== undefined || select.groupByRows !== undefined) return undefined;
-  // Single times, and the other shapes with GROUP BY a range, search on both sides. See `coordinator/fill.ts`.
-  if (timeWindows === undefined ? select.isSingleTime : timeWindows.kind === "range" && select.shape !== "sets")
-    return undefined;
+  if (input.of !== "series" || input.rowMarker !== undefined) return undefined;
   // These would give other values over another range.
   const calls = expressionsOf(select).flatMap(callsIn);
   if (calls.some((call) => isChoice(call.function) || call.function === "integral" || isGroupKey(call)))

@@ -115,7 +115,8 @@ export interface Holding {
 }
 
 export type Expression =
-  | { readonly kind: "constant"; readonly value: Literal | TimeExpression }
+  /** In a deletion, a time that is an input of a call has the `literal` that it comes from. */
+  | { readonly kind: "constant"; readonly value: Literal | TimeExpression; readonly literal?: TimeLiteral }
   /** The row's timestamp. With `isWindowEnd`, the last timestamp of the time window that the row stands for. */
   | { readonly kind: "time"; readonly isWindowEnd?: true }
   /** A suffix path (`s1`, `d1.s1`), which is appended to each FROM prefix, or in WHERE a full path from root. */
@@ -211,9 +212,23 @@ export interface FillItem {
   readonly value?: Literal;
 }
 
-/** Whether FILL repeats earlier values in any column. */
-export function fillsWithPrevious(fill: readonly FillItem[]): boolean {
-  return fill.some(({ method }) => method === "previous" || method === "untilLast");
+interface FilledRows {
+  readonly windows: "range" | "clock" | undefined;
+  readonly isSingleTime: boolean;
+  readonly hasTagSets: boolean;
+}
+
+/**
+ * True if FILL repeats earlier values, and needs a query of its own to find those before the range. Single times, and
+ * GROUP BY a range without tag sets, search on both sides instead.
+ */
+export function fillNeedsLookBack(
+  { fill, groupByRows }: Pick<SelectStatement, "fill" | "groupByRows">,
+  { windows, isSingleTime, hasTagSets }: FilledRows,
+): boolean {
+  if (groupByRows !== undefined || !fill.some(({ method }) => method === "previous" || method === "untilLast"))
+    return false;
+  return windows === undefined ? !isSingleTime : windows === "clock" || hasTagSets;
 }
 
 export interface OrderItem {

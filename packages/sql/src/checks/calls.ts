@@ -2,7 +2,7 @@ import type { Call, Expression, ParseOptions, Place } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
 import { entryOf, type FunctionName } from "../catalogue/functions.ts";
 import { resultTypeIfKnown } from "../catalogue/result-types.ts";
-import { isBackquoted, type Operand, seriesOf, timeAt, typedLiteralOf } from "../grammar/operand.ts";
+import { isBackquoted, type Operand, seriesOf, timeAt, timeLiteralOf, typedLiteralOf } from "../grammar/operand.ts";
 import { DoubleQuoted, Fault, locate, shorten } from "../grammar/tokens.ts";
 
 /** The maximum nesting of calls. Each level uses stack when the expression is evaluated. */
@@ -46,9 +46,11 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
   if (isBackquoted(operand) || (isNumber && operand.kind === "string" && operand.token.tokenType === DoubleQuoted))
     return { ...leaf, expression: { kind: "series", path: seriesOf(operand) }, type: undefined };
   const value = constantOf(operand, options);
-  if (value.kind !== "null")
-    return { ...leaf, expression: { kind: "constant", value }, type: CONSTANT_TYPES[value.kind] };
-  throw new Fault("SQL_SEMANTIC", place, "NULL cannot be an operand; use IS NULL to find rows without a value");
+  if (value.kind === "null")
+    throw new Fault("SQL_SEMANTIC", place, "NULL cannot be an operand; use IS NULL to find rows without a value");
+  const literal = value.kind === "ticks" && options.onTimeBound !== undefined && timeLiteralOf(operand, value);
+  const expression = { kind: "constant", value, ...(literal && { literal }) } as const;
+  return { ...leaf, expression, type: CONSTANT_TYPES[value.kind] };
 }
 
 function constantOf(operand: Exclude<Operand, { kind: "call" | "series" }>, options: ParseOptions) {

@@ -3,8 +3,6 @@
 import { datesMeantBy, endOf1970, mistakeInSpan } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Call, Expression, ParseOptions, Place } from "../ast/ast.ts";
-import { callOf } from "../ast/expressions.ts";
-import { FLIPPED, isComparison } from "../catalogue/functions.ts";
 import { type Operand, placeOver, timeOf, unquote } from "../grammar/operand.ts";
 import { Fault, quote, refuse, SingleQuoted, shorten } from "../grammar/tokens.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
@@ -95,33 +93,6 @@ function checkCalculation(expression: Expression, place: Place, isTime: boolean,
 
 function isConversion(expression: Expression): expression is Call & { readonly function: "cast" | "to_timestamp" } {
   return expression.kind === "call" && (expression.function === "cast" || expression.function === "to_timestamp");
-}
-
-/**
- * Replaces the arithmetic on numbers that the time is compared with by its result, which may be rounded. `onUnsigned`
- * receives each result unless its first number has a plus sign.
- */
-export function withCalculatedTimes(condition: Expression, onUnsigned: (ticks: bigint) => void): Expression {
-  if (condition.kind !== "call") return condition;
-  const { function: name, inputs } = condition;
-  const replaced = (part: Expression): Expression => withCalculatedTimes(part, onUnsigned);
-  if (name === "and" || name === "or" || name === "not") return callOf(name, inputs.map(replaced));
-  const [left, right, high] = inputs;
-  if (left === undefined || right === undefined) return condition;
-  if (name === "between" && high !== undefined)
-    return replaced(callOf("and", [callOf(">=", [left, right]), callOf("<=", [left, high])]));
-  if (!isComparison(name)) return condition;
-  if (left.kind === "time") return callOf(name, [left, calculatedTime(right, onUnsigned)]);
-  return right.kind === "time" ? callOf(FLIPPED[name], [right, calculatedTime(left, onUnsigned)]) : condition;
-}
-
-function calculatedTime(bound: Expression, onUnsigned: (ticks: bigint) => void): Expression {
-  if (isConversion(bound) && bound.inputs[0] !== undefined) return calculatedTime(bound.inputs[0], onUnsigned);
-  const value = calculated(bound);
-  if (!Number.isFinite(value)) return bound;
-  const ticks = BigInt(Math.trunc(value));
-  if (termsOf(bound)?.[0]?.startsWith("+") !== true) onUnsigned(ticks);
-  return { kind: "constant", value: { kind: "ticks", value: ticks } };
 }
 
 const OPERATORS: Readonly<Record<string, (a: number, b: number) => number>> = {

@@ -8,7 +8,7 @@ import {
   type Call,
   type CreateAlertStatement,
   type Expression,
-  fillsWithPrevious,
+  fillNeedsLookBack,
   type PathText,
   type SelectStatement,
 } from "../ast/ast.ts";
@@ -118,11 +118,14 @@ function readsConsecutivePoints(call: Call): boolean {
   return call.function === "count_if" || (entryOf(call.function).kind === "neighbours" && !takesAggregates(call));
 }
 
-/** True if FILL(previous) left the first rows of the range empty. Single times and GROUP BY a range searched before it. */
-export function filledWithinRange({ fill, where, groupBy, groupByRows, alignByTags }: SelectStatement): boolean {
-  if (!fillsWithPrevious(fill)) return false;
-  if (groupByRows !== undefined) return false;
-  return groupBy === undefined ? singleTime(where) === undefined : alignByTags !== undefined;
+/** True if FILL(previous) left the first rows of the range empty. */
+export function filledWithinRange(select: SelectStatement): boolean {
+  const { where, groupBy, groupByClock, alignByTags } = select;
+  return fillNeedsLookBack(select, {
+    windows: groupBy === undefined ? groupByClock && "clock" : "range",
+    isSingleTime: singleTime(where) !== undefined,
+    hasTagSets: alignByTags !== undefined,
+  });
 }
 
 /** True if an aggregate of `locf` described the rows that the query happened to have. */
