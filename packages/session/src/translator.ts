@@ -11,8 +11,8 @@ export interface TranslatedQuery {
   /** The ticks of RESAMPLE EVERY and FOR, or of their defaults. */
   readonly every: bigint;
   readonly span: bigint;
-  /** The paths below which the query reads and writes. */
-  readonly sources: readonly string[];
+  /** The paths below which the query reads now, and those below which it writes. */
+  sources(): readonly string[];
   readonly targets: readonly string[];
   /** Returns the patterns of `sources` at the sites that exist now. */
   siteSources(): readonly string[];

@@ -1,7 +1,7 @@
 import { EPOCH_MS } from "@ringtide/testkit";
 import { amount, SeededRandom, seeds } from "@ringtide/testkit/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { backingUp } from "../../../test/support/backing-up.ts";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
 async function running(seed = 1) {
   const at = await backingUp({ nodes: 1, seed });
@@ -187,21 +187,34 @@ describe("a continuous query with ALIGN BY TAGS", () => {
     expect(await create("sum(v)", "q", "GROUP BY time(1h) FILL(0)")).toMatch(/^warning: .*fill when reading/);
     expect(await create("cumulative_sum(sum(v))", "q", "GROUP BY time(1h)")).toMatch(/^warning: .*cumulative_sum/);
     expect(await create("sum(v)", "raw", "GROUP BY time(1h)")).toMatch(/^warning: .*reads what it writes/);
-    const notes = await create("sum(v)", "q", "GROUP BY time(1h, 15m)");
+    const notes = await create("sum(v)", "q", "GROUP BY (1h, 15m)");
     expect(notes).toContain("for each tag set: root.q.m.host:*.v");
-    expect(notes).toContain("the step between windows, not an offset");
   });
 
   it.each([
-    ["Europe/Berlin", "6h", true],
-    ["Europe/Berlin", "1h", false],
-    ["Europe/Berlin", "1d", false],
-    ["UTC", "6h", false],
-  ])("in %s, says whether time(%s) has other windows than a backfill", async (zone, interval, differs) => {
+    ["Europe/Berlin", "", "time(6h)", "would differ"],
+    ["Europe/Berlin", "", "(6h)", "would differ"],
+    ["Australia/Sydney", "", "time(2h)", "would differ"],
+    ["Australia/Lord_Howe", "", "time(1h)", "would differ"],
+    ["UTC", "RESAMPLE EVERY 1h FOR 90m", "time(1h)", "would differ"],
+    ["UTC", "", "time(8h, 6h)", "is ambiguous"],
+    ["UTC", "RESAMPLE BOUNDARY 2018-01-01", "time(1h, 15m)", "is ambiguous"],
+    ["UTC", "", "(1h, 15m)", "no error"],
+    ["UTC", "WITH LOCAL TIME", "time(8h, 6h)", "no error"],
+    ["Europe/Berlin", "WITH LOCAL TIME", "time(6h)", "no error"],
+    ["Europe/Berlin", "RESAMPLE BOUNDARY 2018-01-01", "time(6h)", "no error"],
+    ["Asia/Kolkata", "", "time(6h)", "no error"],
+    ["UTC", "", "time(7h)", "no error"],
+    ...["15m", "1h", "1d", "2d", "1w", "1mo", "5mo", "1y"].map((one) => [
+      "Europe/Berlin",
+      "",
+      `time(${one})`,
+      "no error",
+    ]),
+  ])("in %s with '%s', refuses the windows %s if a backfill has others", async (zone, clause, windows, outcome) => {
     const at = await running();
     const { session } = await at.during(at.cluster.connect({ zone }));
-    const sql = `CREATE CQ q BEGIN ${select("sum(v)", "q", "raw", `GROUP BY time(${interval})`)} END`;
-    const { notes } = await at.during(session.execute(sql));
-    expect(notes.some((note) => note.includes("a backfill may have other windows"))).toBe(differs);
+    const sql = `CREATE CQ q ${clause} BEGIN ${select("sum(v)", "q", "raw", `GROUP BY ${windows}`)} END`;
+    expect(await refusal(at.during(session.execute(sql)))).toContain(outcome);
   });
 });

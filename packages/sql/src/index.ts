@@ -90,6 +90,7 @@ export {
 export { refusalAt, SpacedText, withNecessaryOperators } from "./spaced-text.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
+export { clockOf } from "./time/clock.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";
 export { fixTime } from "./time/moved-time.ts";
 export { timeUnitOf } from "./time/time-calls.ts";

@@ -148,6 +148,70 @@ it("a deletion from before a host joined the fleet makes no result of a tag set 
   expect([await at.values("q"), await at.doctor()]).toEqual([[10, 5, 10, 20], []]);
 });
 
+describe.each(["SQL", "InfluxQL"])("a query of tag sets in %s", (language) => {
+  const start = async (...statements: readonly string[]) => {
+    const at = await running();
+    await at.sql("CREATE DATABASE root.q");
+    for (const device of ["host:a.site:1", "host:b.site:1", "host:c.site:2"])
+      await at.fill(`root.raw.m.${device}`, EPOCH_MS, 15, 2000);
+    for (const statement of statements) await at.sql(statement);
+    if (language === "SQL")
+      await at.sql(
+        create("q", "SELECT sum(v) INTO root.q.d(v) FROM root.raw.m.** GROUP BY time(10s) ALIGN BY TAGS(site)"),
+      );
+    else {
+      const select = "SELECT sum(v) AS v INTO q.autogen.d FROM raw.autogen.m GROUP BY time(10s), site";
+      await at.createInfluxql("raw", "q", `BEGIN ${select} END`);
+    }
+    await at.runUntil(EPOCH_MS + 45_000);
+    const sums = async (site: number) =>
+      (
+        await at.rows(`SELECT v FROM root.q.d.site:${site} WHERE time >= ${EPOCH_MS} AND time < ${EPOCH_MS + 30_000}`)
+      ).map((row) => Number(row.split(" ")[1]));
+    return { ...at, sums };
+  };
+
+  it.each([
+    ["by a trim", `DELETE FROM root.raw.m.host:a.site:1.v WHERE time < ${EPOCH_MS + 25_000}`],
+    ["with their device", "DELETE TIMESERIES root.raw.m.host:a.site:1.v"],
+  ])("makes only the windows of one set final if rows are removed %s", async (_, removal) => {
+    const at = await start();
+    await at.sql(removal);
+    await at.fill("root.raw.m.host:c.site:2", EPOCH_MS + 1000, 1);
+    await at.cluster.run(REPAIR_MS);
+    expect([await at.sums(1), await at.sums(2), await at.doctor()]).toEqual([[10, 10, 10], [6, 5, 5], []]);
+    for (const device of ["host:b.site:1", "host:c.site:2"]) await at.fill(`root.raw.m.${device}`, EPOCH_MS + 3000, 1);
+    await at.cluster.run(REPAIR_MS);
+    expect([await at.sums(1), await at.sums(2)]).toEqual([
+      [10, 10, 10],
+      [7, 5, 5],
+    ]);
+    expect(await at.doctor()).toEqual([expect.stringContaining("were not recomputed")]);
+  });
+
+  it("keeps the results of the set to which a stored tag has moved the device", async () => {
+    const at = await start("ALTER DEVICE root.raw.m.host:a.site:1 UPSERT TAGS(site = '2')");
+    await at.sql(`DELETE FROM root.raw.m.host:a.site:1.v WHERE time < ${EPOCH_MS + 25_000}`);
+    await at.fill("root.raw.m.host:c.site:2", EPOCH_MS + 1000, 1);
+    await at.cluster.run(REPAIR_MS);
+    expect(await at.sums(2)).toEqual([10, 10, 10]);
+  });
+
+  it("writes the windows of a skipped target once it can, also after a restart", async () => {
+    const at = await start("CREATE TIMESERIES root.q.d.site:2.v BOOLEAN");
+    expect([await at.sums(1), await at.sums(2)]).toEqual([[10, 10, 10], []]);
+    await at.cluster.run(REPAIR_MS);
+    await at.switchOff(1000);
+    await at.sql("DELETE TIMESERIES root.q.d.site:2.v");
+    await at.cluster.run(2 * REPAIR_MS);
+    expect([await at.sums(1), await at.sums(2)]).toEqual([
+      [10, 10, 10],
+      [5, 5, 5],
+    ]);
+    expect(at.cluster.node(0).node?.cluster.metaState.continuousQueries[0]?.progress.unwritten).toBeUndefined();
+  });
+});
+
 it.each([1, 2, 3])("a trim just after a repair's read %i of the horizons changes no result", async (read) => {
   const at = await running();
   await at.fill("root.raw.d", EPOCH_MS, 30);

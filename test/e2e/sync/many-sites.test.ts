@@ -204,21 +204,25 @@ it("refuses the statements on policies that would miss the sites, and follows a 
 });
 
 it("repairs a continuous query of the center when a site's rows arrive late", async () => {
-  const query = (from: string) =>
-    `CREATE CONTINUOUS QUERY sums ON plant RESAMPLE FOR 3h BEGIN SELECT sum(kwh) INTO hourly..meter FROM ${from} GROUP BY time(1h), site END`;
+  const query = (name: string, from: string) =>
+    `CREATE CONTINUOUS QUERY ${name} ON plant RESAMPLE FOR 3h BEGIN SELECT sum(kwh) INTO hourly..${name} FROM ${from} GROUP BY time(1h), site END`;
   await atCenter().series("CREATE DATABASE hourly");
-  expect((await atCenter().ask(query("meter"))).error).toContain("different default retention policies");
   const hourMs = Math.floor(Date.now() / 3_600_000 - 2) * 3_600_000;
   await sql(center, `INSERT INTO root.site:s01.plant.meter(time, kwh) VALUES (${hourMs}, 1.5)`);
-  await atCenter().series(query("autogen.meter"));
-  const sums = () => bySite("SELECT sum FROM meter GROUP BY site", atCenter("hourly"));
-  await expect.poll(sums).toEqual({ s01: 1.5 });
+  await atCenter().series(`${query("named", "autogen.meter")}; ${query("defaults", "meter")}`);
+  const sums = (name: string) => bySite(`SELECT sum FROM ${name} GROUP BY site`, atCenter("hourly"));
+  await expect.poll(() => sums("named")).toEqual({ s01: 1.5 });
+  await expect.poll(() => sums("defaults")).toEqual({ s01: 1.5 });
+  // A later site, whose default policy no other site has.
+  await sql(center, `INSERT INTO root.site:s09.\`plant/week\`.meter(time, kwh) VALUES (${hourMs}, 9.0)`);
   await at("s03").write([`meter kwh=2 ${hourMs}`, `meter kwh=3 ${hourMs + 1}`]);
   await synced("s03");
-  await expect.poll(sums).toEqual({ s01: 1.5, s03: 5 });
+  await expect.poll(() => sums("named")).toEqual({ s01: 1.5, s03: 5 });
   await at("s03").series(`DELETE FROM meter WHERE time = ${hourMs + 1}ms`);
   await synced("s03");
-  await expect.poll(sums).toEqual({ s01: 1.5, s03: 2 });
+  await expect.poll(() => sums("named")).toEqual({ s01: 1.5, s03: 2 });
+  await expect.poll(() => sums("defaults")).toEqual({ s01: 1.5, s03: 2, s09: 9 });
+  await sql(center, "DROP DATABASE root.site:s09.*");
 });
 
 it("keeps the last contact and the lag of a silent site across a restart", async () => {

@@ -99,6 +99,8 @@ const PROGRESS = fields({
   position: ifValid(POSITION),
   /** The windows that end in [from, to) belong to runs before `next`, but are still to be computed. */
   missed: ifValid(fields({ from: TICKS, to: TICKS })),
+  /** In the windows that end in [from, to), some targets could not be written. They are tried again. */
+  unwritten: ifValid(fields({ from: TICKS, to: TICKS })),
   /** The number of the last REFRESH that is done. */
   refreshed: ifValid(COUNT),
   /** Results in [from, to) that may be wrong. They are reported until `until`. */

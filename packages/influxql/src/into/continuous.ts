@@ -1,9 +1,9 @@
 /* CREATE, DROP and SHOW of continuous queries. */
 
-import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
+import { asRingtideError, hasCode, type PolicyDatabase, RingtideError } from "@ringtide/common";
 import type { MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
-import { defaultsOf, listDatabases, type PolicyName, policyName } from "../names/databases.ts";
+import { defaultsOf, listDatabases, policyName } from "../names/databases.ts";
 import { testsTime } from "../select/time-range.ts";
 import { textTable } from "../show/tables.ts";
 import { continuousQueryText, identifier } from "../syntax/print.ts";
@@ -53,7 +53,10 @@ function* surprisesIn(
     yield "the condition on time is ignored, because each run computes its own windows: RESAMPLE FOR sets how far back they reach";
 }
 
-/** Names the database and policy everywhere, so that a later change of the default policy does not affect the query. */
+/**
+ * Names the database and policy everywhere, so that a later change of the default policy does not affect the query. A source
+ * with sites has no single default, so each run resolves it.
+ */
 function qualified({ database, body }: StatementOf<"createContinuousQuery">, context: StatementContext): SelectInto {
   const { policies, databases } = context.caller.node.cluster.metaState;
   existingDatabase(database, databases);
@@ -62,7 +65,11 @@ function qualified({ database, body }: StatementOf<"createContinuousQuery">, con
   const complete = <Name extends MeasurementSource | Target>(written: Name, isSource: boolean): Name => {
     const given = policyName(written.database || request.database, written.policy || request.policy);
     const hasSites = isSource && databases.hasSites(given.database);
-    const name = hasSites ? commonPolicy(given, context) : policyOf(written, request, policies);
+    const name = hasSites ? given : policyOf(written, request, policies);
+    if (hasSites && name.policy === "") {
+      refuseUndecided(existingDatabase(name.database, databases));
+      return { ...written, ...name };
+    }
     if (hasPolicy(name, hasSites ? databases : policies)) return { ...written, ...name };
     throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${name.database}.${name.policy}`);
   };
@@ -73,23 +80,13 @@ function qualified({ database, body }: StatementOf<"createContinuousQuery">, con
   return { ...body, target: complete(body.target, false), select: completeAll(body.select) };
 }
 
-/** Completes the name with the default policy of all sites. Throws if one is unknown, or if they differ. */
-function commonPolicy(name: PolicyName, context: StatementContext): PolicyName {
-  if (name.policy !== "") return name;
-  const database = existingDatabase(name.database, context.caller.node.cluster.metaState.databases);
-  const { known, undecidedSites } = defaultsOf(database);
-  if (undecidedSites[0] !== undefined)
+function refuseUndecided(database: PolicyDatabase): void {
+  const [site] = defaultsOf(database).undecidedSites;
+  if (site !== undefined)
     throw new RingtideError(
       "SQL_SEMANTIC",
-      `${undecidedSites[0]} has not reported its default retention policy, and has several: name the policy in FROM`,
+      `${site} has not reported its default retention policy, and has several: name the policy in FROM`,
     );
-  const [policy = database.defaultPolicy, other] = new Set(known.map((one) => one.policy));
-  if (other !== undefined)
-    throw new RingtideError(
-      "SQL_SEMANTIC",
-      `the sites of ${name.database} have different default retention policies: name each in FROM, such as ${policy} and ${other}`,
-    );
-  return { ...name, policy };
 }
 
 export async function dropContinuousQuery(

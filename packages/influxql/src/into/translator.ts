@@ -16,13 +16,14 @@ import {
   type Target,
 } from "../ast.ts";
 import type { Context } from "../context.ts";
+import { defaultsOf } from "../names/databases.ts";
 import { NamesCache } from "../names/index.ts";
 import { isTransformation } from "../select/calls.ts";
 import { nanosPerTick } from "../select/constants.ts";
 import { intervalOf } from "../select/dimensions.ts";
 import { isTime } from "../select/time-range.ts";
 import { parseQuery } from "../syntax/parse.ts";
-import { intoStatements, pathOf } from "./translate.ts";
+import { existingDatabase, intoStatements, pathOf } from "./translate.ts";
 
 /** InfluxDB accepts a query without windows, and never runs it. Here it stalls, so that `doctor` reports it. */
 const PLACEHOLDER_INTERVAL = { length: 3_600_000_000_000n, offset: 0n };
@@ -41,13 +42,23 @@ export function influxqlTranslator(cluster: ClusterApi, clock: Clock): Translato
     yield* intoStatements(overRange(body, start, end, context), context, cluster.metaState.policies);
   }
 
+  function ownPath({ database = "", policy, name }: MeasurementSource | Target): string {
+    return pathOf({ database, policy: policy || cluster.metaState.policies.defaultOf(database) }, name);
+  }
+
+  /** Returns the policies that a source stands for at any site. */
+  function sitePolicies({ database = "", policy }: MeasurementSource): readonly string[] {
+    if (policy) return [policy];
+    const { known, undecided } = defaultsOf(existingDatabase(database, cluster.metaState.databases));
+    return [...new Set([...known, ...undecided].map((one) => one.policy))];
+  }
+
   return (text): TranslatedQuery => {
     const { resampleEvery, resampleFor, body } = parseStored(text);
     const { zone = "UTC" } = body.select;
     const { length, offset } = intervalOf(body.select, { now: 0n, precision, zone }) ?? PLACEHOLDER_INTERVAL;
     const every = resampleEvery || length;
-    const storedPath = ({ database = "", policy = "", name }: MeasurementSource | Target): string =>
-      pathOf({ database, policy }, name);
+    const sources = measurementsIn(body.select);
     const selects = selectsIn(body.select);
     const calls = selects.flatMap(({ fields }) => fields.flatMap(({ expression }) => callsIn(expression)));
     const windowsBefore = calls.reduce((sum, call) => sum + windowsBeforeOf(call), 0n);
@@ -63,12 +74,13 @@ export function influxqlTranslator(cluster: ClusterApi, clock: Clock): Translato
       windows: { interval: { months: 0, ticks: length / tick }, offset: offset / tick, zone },
       every: later(every / tick, 1n),
       span: later(resampleFor, later(every, length)) / tick,
-      sources: measurementsIn(body.select).map(storedPath),
+      sources: () => sources.map(ownPath),
       siteSources: () =>
-        measurementsIn(body.select)
+        sources
           .filter(({ database = "" }) => cluster.metaState.databases.hasSites(database))
-          .map((source) => ANY_SITE + storedPath(source).slice("root".length)),
-      targets: [storedPath(body.target)],
+          .flatMap((source) => sitePolicies(source).map((policy) => ownPath({ ...source, policy })))
+          .map((path) => ANY_SITE + path.slice("root".length)),
+      targets: [ownPath(body.target)],
       statementsOf: (run) => statementsOf(body, run),
     };
   };

@@ -24,7 +24,7 @@ import { formatTimestamp, needsQuotedNames, type ParsedStatement } from "@ringti
 import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
 import { isOwner, type QueryUsage, StoredQueryAccess } from "../access/stored-queries.ts";
-import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
+import { requireAgreedTime, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { AlertMessage, Delivery } from "../receivers.ts";
@@ -101,7 +101,7 @@ export class Alerts {
     const rule = new Rule(statement, sql);
     const resolvesQuotedNames =
       statement.ambiguity?.hasBackquotedTexts !== true && needsQuotedNames(sql, { precision, zone });
-    await requireAgreedMs(this.#options);
+    await requireAgreedTime(this.#options);
     const watching = this.#parts.rules.withDefaultPolicies(rule, principal.name);
     const notes = await checkNewRule(this.#options, this.#parts, watching, session, request);
     const statuses = await cluster.clusterStatus();
@@ -195,7 +195,7 @@ export class Alerts {
 
   async drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
     const { cluster } = this.#options;
-    await requireAgreedMs(this.#options);
+    await requireAgreedTime(this.#options);
     const at = String(cluster.time.nowTicks());
     return this.access.drop(session, id, { kind: "dropAlert", name, at }, sql);
   }

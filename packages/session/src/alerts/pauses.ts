@@ -4,7 +4,7 @@ import { counted, type RequestId, RingtideError, supports, ticksOf } from "@ring
 import { closestName, type Note, plainNote, warningNote } from "@ringtide/query";
 import { fixTime, formatTimestamp } from "@ringtide/sql";
 import type { StatementOf } from "../access/needs.ts";
-import { requireAgreedMs } from "../continuous/continuous-queries.ts";
+import { requireAgreedTime } from "../continuous/continuous-queries.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
@@ -43,7 +43,7 @@ export class Pauses {
   async pause(statement: StatementOf<"pauseAlert">, call: PauseRequest): Promise<AlertOutcome> {
     const { cluster, precision } = this.#options;
     const { name, created } = call.stored.order;
-    await requireAgreedMs(this.#options);
+    await requireAgreedTime(this.#options);
     const instance = statement.instance === undefined ? undefined : await this.#findInstance(statement.instance, call);
     const now = cluster.time.nowTicks();
     const until = fixTime(statement.until, now);

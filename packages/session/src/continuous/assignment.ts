@@ -23,6 +23,8 @@ export interface RunOutcome {
   readonly output?: { readonly points: number; readonly targets: number };
   readonly warning?: string;
   readonly omission?: ContinuousProgress["omission"];
+  /** True if some targets could not be written. */
+  readonly skipsTargets?: boolean;
 }
 
 /** The state of a continuous query on the node that runs it, for one attempt (one assignment by the meta group). */
@@ -165,6 +167,12 @@ export class Assignment {
   get missed(): RunRange | undefined {
     const { missed } = this.#progress;
     return missed && { start: BigInt(missed.from), end: BigInt(missed.to) };
+  }
+
+  /** The windows in which some targets could not be written. */
+  get unwritten(): RunRange | undefined {
+    const { unwritten } = this.#progress;
+    return unwritten && { start: BigInt(unwritten.from), end: BigInt(unwritten.to) };
   }
 
   get nextRefresh(): NonNullable<ContinuousQuery["refreshes"]>[number] | undefined {

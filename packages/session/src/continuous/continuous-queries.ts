@@ -15,6 +15,7 @@ import {
   omittedDefaults,
   Pacer,
   type PathPattern,
+  policyOfPath,
   type RequestId,
   RingtideError,
 } from "@ringtide/common";
@@ -31,6 +32,7 @@ import type { Session } from "../session.ts";
 import { versionedDefinition } from "../stored-texts.ts";
 import type { TranslatedQuery } from "../translator.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
+import { refuseAmbiguousWindows } from "./ambiguous-windows.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
 import { expiryReaders } from "./expiry-readers.ts";
@@ -42,7 +44,6 @@ import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
 import { lossByTtl, ttlNotesOf } from "./ttl-notes.ts";
-import { notesOnWindows } from "./window-notes.ts";
 
 /** One TTL may affect hundreds of queries. */
 const MAX_TTL_NOTES = 5;
@@ -84,7 +85,7 @@ export class ContinuousQueries {
     const { sql } = request;
     requireLength(sql);
     const hasWholeNames = ambiguity?.hint !== undefined;
-    const nowMs = await requireAgreedMs(this.#options);
+    await requireAgreedTime(this.#options);
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const resolvesQuotedNames =
@@ -113,6 +114,7 @@ export class ContinuousQueries {
         "TIME_OUT_OF_RANGE",
         "the first run would read timestamps outside the signed 64-bit range",
       );
+    refuseAmbiguousWindows(definition, sql, { zone, precision: this.#options.precision });
     // Catch up, or a query that was just created through another node would be missed.
     await cluster.coordinator.catchUpMetaForWrite();
     const { chains } = this.#parts;
@@ -124,7 +126,6 @@ export class ContinuousQueries {
     const notes = [
       ...(inexactness === undefined ? [] : [warningNote(`continuous query ${name} ${inexactness}`)]),
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
-      ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }).map(plainNote),
       ...distinctNotes(levelsOf(statement.body.select).flatMap(notesOnIntegral).map(plainNote)),
       ...chainNotes.map(plainNote),
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster).map(plainNote),
@@ -142,7 +143,7 @@ export class ContinuousQueries {
     const { name, sql } = asked;
     requireLength(sql);
     requireWritable(cluster.metaState);
-    await requireAgreedMs(this.#options);
+    await requireAgreedTime(this.#options);
     const created = String(cluster.time.nowTicks());
     const order = { ...asked, dialect: "influxql", zone: "UTC", user: principal.name, created };
     const definition = definitions.of(order);
@@ -348,12 +349,10 @@ function textsOf(patterns: Definition["reads"]): readonly string[] {
   return patterns.map((nodes) => nodes.join("."));
 }
 
-export async function requireAgreedMs({ cluster }: SessionServiceOptions): Promise<number> {
+export async function requireAgreedTime({ cluster }: SessionServiceOptions): Promise<void> {
   await cluster.time.known;
-  const nowMs = cluster.time.agreedMs;
-  if (nowMs === undefined)
+  if (cluster.time.agreedMs === undefined)
     throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
-  return nowMs;
 }
 
 export function requireLength(sql: string, what = "continuous query"): void {
@@ -366,6 +365,7 @@ export function requireLength(sql: string, what = "continuous query"): void {
 
 /** Where sites have the database, a user may have privileges only on them, and each run checks those. */
 function sourcesToRead(translated: TranslatedQuery): readonly string[] {
-  const ofSites = new Set(translated.siteSources().map((pattern) => `root${pattern.slice(ANY_SITE.length)}`));
-  return translated.sources.map((path) => (ofSites.has(path) ? "root" : path));
+  const databaseOf = (path: string): string => policyOfPath(path).database;
+  const ofSites = new Set(translated.siteSources().map((one) => databaseOf(`root${one.slice(ANY_SITE.length)}`)));
+  return translated.sources().map((path) => (ofSites.has(databaseOf(path)) ? "root" : path));
 }

@@ -93,10 +93,10 @@ export class Definitions {
   #translate({ sql, created }: ContinuousDefinition): TranslatedDefinition {
     assert(this.#translator !== undefined, "the node has a translator for InfluxQL");
     const translated = this.#translator(sql);
-    const { windows, every, span, sources, targets } = translated;
+    const { windows, every, span, targets } = translated;
     const options = { precision: this.#options.precision, zone: windows.zone };
     const duration = (ticks: bigint): Duration => ({ months: 0, ticks });
-    const ownReads = sources.flatMap(seriesBelow);
+    const ownReads = translated.sources().flatMap(seriesBelow);
     return {
       translated,
       timing: {
@@ -112,7 +112,7 @@ export class Definitions {
       dialect: DIALECTS.ringtide,
       get reads() {
         const ofSites = translated.siteSources();
-        return ofSites.length === 0 ? ownReads : [...ownReads, ...ofSites.flatMap(seriesBelow)];
+        return ofSites.length === 0 ? ownReads : [...translated.sources(), ...ofSites].flatMap(seriesBelow);
       },
       writes: targets.flatMap(seriesBelow),
       dependences: [],

@@ -31,12 +31,19 @@ import { expiredBefore, shortestTtl } from "./source-ttl.ts";
 export interface Horizons {
   /** The latest horizon of any source, including removed devices. */
   readonly highest: bigint | undefined;
+  /** The devices and databases that have one. Undefined if the horizons come from TTLs. */
+  readonly listed: readonly (readonly [path: string, horizon: bigint])[] | undefined;
   of(device: string): bigint | undefined;
   /** Call it after reading rows, and before storing their results. Throws if a horizon has moved meanwhile. */
   confirm(): Promise<void>;
 }
 
-export const NO_HORIZONS: Horizons = { highest: undefined, of: () => undefined, confirm: () => Promise.resolve() };
+export const NO_HORIZONS: Horizons = {
+  highest: undefined,
+  listed: [],
+  of: () => undefined,
+  confirm: () => Promise.resolve(),
+};
 
 /** Before cluster version 7, expiry does not wait, and advances while a run reads. */
 const EXPIRY_MARGIN_MS = 1000;
@@ -47,15 +54,20 @@ export function patternsOfDevices(reads: readonly Pattern[]): readonly PathPatte
   return Array.from(texts, (text) => new PathPattern(text));
 }
 
+/** With `concerns`, only the horizons of the paths that pass it count. */
 export async function readHorizons(
   options: SessionServiceOptions,
   reads: readonly Pattern[],
   signal: AbortSignal,
+  concerns: (path: string) => boolean = () => true,
 ): Promise<Horizons> {
   const { cluster, clock, queryTimeoutMs } = options;
   if (!supports(cluster.metaState, "repairedQueries")) return horizonsOfTtls(options, reads);
   const patterns = patternsOfDevices(reads);
-  const read = () => cluster.changes.horizons(patterns, { deadline: new Deadline(clock, queryTimeoutMs), signal });
+  const read = async () => {
+    const all = await cluster.changes.horizons(patterns, { deadline: new Deadline(clock, queryTimeoutMs), signal });
+    return all.filter(({ path }) => concerns(path));
+  };
   const ofDevices = new Map<string, bigint>();
   const ofDatabases = new Map<string, bigint>();
   let highest: bigint | undefined;
@@ -72,7 +84,7 @@ export async function readHorizons(
     for (const { path, time, isDatabase } of await read())
       if (time > ((isDatabase ? ofDatabases : ofDevices).get(path) ?? time - 1n)) throw horizonsMoved();
   };
-  return { highest, of, confirm };
+  return { highest, listed: [...ofDevices, ...ofDatabases], of, confirm };
 }
 
 /**
@@ -110,6 +122,7 @@ function horizonsOfTtls(options: SessionServiceOptions, reads: readonly Pattern[
     get highest() {
       return edgeOf(shortestTtl(reads, cluster)?.ttlMs);
     },
+    listed: undefined,
     of: (device) => edgeOf(nearestTtl(cluster.metaState.ttls, device)?.ttlMs),
     confirm: NO_HORIZONS.confirm,
   };

@@ -8,7 +8,7 @@ export type ChangeKind = "written" | "removed" | "unknown";
 export interface ChangedRange extends RunRange {
   /** The changed range of each device. Undefined if any device may have changed. */
   readonly devices: ReadonlyMap<string, RunRange> | undefined;
-  /** Undefined for missed runs and REFRESH. */
+  /** Undefined for missed runs, skipped targets and REFRESH. */
   readonly how?: ChangeKind;
 }
 

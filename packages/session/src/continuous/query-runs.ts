@@ -98,6 +98,7 @@ export class QueryRuns implements JobKind {
     });
     const range = rangeOfRun(definition, border);
     if (isRepeated) repairs.addMissed({ start: later(range.start, firstNewTime(definition, border)), end: range.end });
+    if (outcome.skipsTargets === true) repairs.addSkipped(range);
     attempt.hasRun = repairs.isActive;
     assignment.done(border, definition.schedule, outcome);
     repairs.afterRun(range);

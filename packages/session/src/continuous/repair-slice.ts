@@ -9,6 +9,7 @@ import { type Horizons, readHorizons } from "./horizons.ts";
 import type { Protection } from "./protection.ts";
 import { creatorOf, type QueryParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
+import { SetMembers } from "./set-horizons.ts";
 import { computeAnyRun } from "./translated-run.ts";
 import type { Unit } from "./units.ts";
 
@@ -22,6 +23,8 @@ export interface Slice {
   readonly removableFrom: bigint;
   /** Undefined means all. */
   readonly units: readonly Unit[] | undefined;
+  /** Set if the units are tag sets. */
+  readonly keys: readonly string[] | undefined;
   readonly isMissed: boolean;
   readonly changedFrom: bigint;
 }
@@ -30,6 +33,7 @@ export interface SliceOutcome {
   /** The computed and stored points. */
   readonly points: number;
   readonly warning: string | undefined;
+  readonly skipsTargets: boolean;
   /** Results that may be wrong, with the reason. */
   readonly unrepaired: readonly (readonly [RunRange, string])[];
 }
@@ -64,7 +68,7 @@ export async function repairSlice(
     isEarly: false,
     repair: { within, comparison },
   };
-  const { warning, omission } = await computeAnyRun(options, parts, run);
+  const { warning, omission, skipsTargets = false } = await computeAnyRun(options, parts, run);
   const stale = comparison.findStale();
   const unrepaired: [RunRange, string][] = comparison.kept === undefined ? [] : [[comparison.kept, FINAL]];
   if (comparison.spared !== undefined && protection !== undefined)
@@ -76,11 +80,15 @@ export async function repairSlice(
     await horizons.confirm();
     await removeResults(options, parts, slice, stale);
   }
-  return { points: comparison.points, warning, unrepaired };
+  return { points: comparison.points, warning, skipsTargets, unrepaired };
 }
 
 /** A removed device is no part of a unit, but may have been one of its tag set. */
-function horizonsOf(options: SessionServiceOptions, { assignment, definition, units }: Slice): Promise<Horizons> {
+function horizonsOf(options: SessionServiceOptions, { assignment, definition, units, keys }: Slice): Promise<Horizons> {
+  if (units !== undefined && keys !== undefined) {
+    const members = new SetMembers(keys, units);
+    return readHorizons(options, definition.reads, assignment.over.signal, (path) => members.has(path));
+  }
   const isByDevice = definition.division === "device" && !hasKeyedTargets(definition.statement.body.select);
   const reads = isByDevice && units !== undefined ? seriesOfUnits(units) : definition.reads;
   return readHorizons(options, reads, assignment.over.signal);

@@ -8,22 +8,30 @@ import type { Assignment } from "./assignment.ts";
 import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
-import type { ChangedRange } from "./pending-changes.ts";
+import { type ChangedRange, hullOf } from "./pending-changes.ts";
 import { AFTER_LOSS, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
+import { SetMembers } from "./set-horizons.ts";
 import { readOutermostTime } from "./source-reads.ts";
 import { divisionOfTranslated } from "./translated-run.ts";
 import { listUnits, type Unit } from "./units.ts";
 
 export interface TaskOrder {
   /** `missed` windows may have no results yet. A `refresh` may begin before the query's first window. */
-  readonly kind: "changes" | "missed" | "refresh";
+  readonly kind: "changes" | "missed" | "refresh" | "skipped";
   readonly changed: ChangedRange;
   /** Called for results that may remain wrong. */
   readonly report: (range: RunRange, reason: string) => void;
+  /** Called for windows in which some targets could not be written. */
+  readonly onSkipped: (range: RunRange) => void;
 }
+
+/** The key `undefined` stands for a query that has no units. */
+type UnitHorizons = ReadonlyMap<Unit | undefined, bigint | undefined>;
+
+const SKIPPED_AND_FINAL = "some targets were skipped, and the source rows have expired or were deleted since";
 
 /** The limits of a slice. They shrink if one is too large for a query. */
 const MAX_DEVICES = 1000;
@@ -48,6 +56,10 @@ export class RepairTask {
   #changedFrom: bigint;
   /** Undefined if the query cannot be divided. */
   #units: readonly Unit[] | undefined;
+  /** Set if the units are tag sets. */
+  #keys: readonly string[] | undefined;
+  /** The tag sets of a slice share the latest of their horizons, so they must have the same final windows. */
+  #finalUntil: ReadonlyMap<Unit, bigint> = new Map();
   /** The first unit that is not done for the current range, and the points that the others had. */
   #nextUnit = 0;
   #points = 0;
@@ -78,7 +90,9 @@ export class RepairTask {
       if (!isErrorOfTarget(error) && !hasCode(error, "QUERY_TOO_LARGE")) throw error;
       // A run skips such targets too, as long as it can write others.
       const { code, message } = error as RingtideError;
-      this.order.report(definition.grid.rowsOf(slice.range), `their repair failed with ${code}: ${message}`);
+      if (code !== "QUERY_TOO_LARGE") this.order.onSkipped(slice.range);
+      if (code === "QUERY_TOO_LARGE" || this.order.kind !== "skipped")
+        this.order.report(definition.grid.rowsOf(slice.range), `their repair failed with ${code}: ${message}`);
     }
     this.#nextUnit += slice.units?.length ?? Number.POSITIVE_INFINITY;
     if (this.#nextUnit >= (this.#units?.length ?? 0)) await this.#advance(slice);
@@ -93,6 +107,7 @@ export class RepairTask {
       : definition.division;
     const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
     this.#units = division && (await listUnits(read, reads, division, changed.devices));
+    this.#keys = division === "device" ? undefined : division;
     const written = writtenRangeOf(definition, this.#assignment.next);
     const first = kind === "refresh" ? changed.start : written.start;
     const limits = { start: later(first, this.#unexpiredFrom(definition)), end: written.end };
@@ -103,7 +118,8 @@ export class RepairTask {
       );
     const isWidened = kind === "changes" && changed.how !== "unknown";
     const { start, end, changedFrom } = isWidened ? await this.#widen(definition, limits) : this.#asOrdered();
-    const finalBefore = await this.#reportFinal(definition, limits);
+    const horizons = await this.#horizonsOfUnits(definition);
+    const finalBefore = this.#reportFinal(definition, limits, horizons);
     this.start = later(start, limits.start);
     // A missed window gets its result from the rows that are left.
     if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
@@ -112,7 +128,20 @@ export class RepairTask {
     // Final results always differ from what is left of their rows, so only a known change makes them suspect.
     this.#changedFrom =
       changed.how === "unknown" ? MAX_TIME : grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
+    if (this.#keys !== undefined) this.#orderByHorizon(definition, horizons);
     this.#isPrepared = true;
+  }
+
+  /** Horizons outside the range have the same effect, so they do not divide the sets. */
+  #orderByHorizon({ grid, timing, translated }: Definition, horizons: UnitHorizons): void {
+    const back = roughTicks(timing.startBefore, this.#options.precision) + (translated?.lookBackTicks ?? 0n);
+    const first = this.start - back;
+    const finalUntil = (unit: Unit) => grid.floor(earlier(later(horizons.get(unit) ?? first, first), this.#end) - 1n);
+    const known = new Map(this.#units?.map((unit) => [unit, finalUntil(unit)]));
+    this.#units = Array.from(known)
+      .sort(([, a], [, b]) => Number(a - b))
+      .map(([unit]) => unit);
+    this.#finalUntil = known;
   }
 
   #unexpiredFrom(definition: Definition): bigint {
@@ -145,26 +174,37 @@ export class RepairTask {
     };
   }
 
+  async #horizonsOfUnits({ reads, division }: Definition): Promise<UnitHorizons> {
+    const units = this.#units;
+    const isFew = division === "device" && units !== undefined && units.length <= MAX_DEVICES;
+    if (units?.length === 0) return new Map();
+    const horizons = await readHorizons(
+      this.#options,
+      isFew ? seriesOfUnits(units) : reads,
+      this.#assignment.over.signal,
+    );
+    if (units === undefined) return new Map([[undefined, horizons.highest]]);
+    if (this.#keys !== undefined) return new SetMembers(this.#keys, units).horizonsOf(horizons);
+    return new Map(units.map((unit) => [unit, horizons.of(unit.devices[0] as string)]));
+  }
+
   /** Reports the changes in windows that start before their horizon. Returns the earliest horizon, if all have one. */
-  async #reportFinal(definition: Definition, limits: RunRange): Promise<bigint | undefined> {
-    const { grid, reads, division } = definition;
-    const { changed, report } = this.order;
-    const units = division === "device" ? this.#units : undefined;
-    const patterns = units !== undefined && units.length <= MAX_DEVICES ? seriesOfUnits(units) : reads;
-    if (patterns.length === 0) return undefined;
-    const horizons = await readHorizons(this.#options, patterns, this.#assignment.over.signal);
-    let lowest = horizons.highest;
-    for (const device of units?.map(({ devices }) => devices[0]) ?? [undefined]) {
-      const horizon = device === undefined ? horizons.highest : horizons.of(device);
+  #reportFinal({ grid, translated }: Definition, limits: RunRange, horizons: UnitHorizons): bigint | undefined {
+    const { kind, changed, report } = this.order;
+    const reason = kind === "skipped" ? SKIPPED_AND_FINAL : FINAL;
+    let lowest: bigint | undefined = MAX_TIME;
+    for (const unit of this.#units ?? [undefined]) {
+      const horizon = horizons.get(unit);
       lowest = horizon === undefined || lowest === undefined ? undefined : earlier(lowest, horizon);
-      const own = (device === undefined ? undefined : changed.devices?.get(device)) ?? changed;
+      const ofDevices = unit?.devices.flatMap((device) => changed.devices?.get(device) ?? []);
+      const own = ofDevices?.reduce<RunRange | undefined>(hullOf, undefined) ?? changed;
       const range = { start: later(own.start, limits.start), end: earlier(own.end, limits.end) };
       const { start } = grid.rowsOf(range);
       if (changed.how !== "unknown" && horizon !== undefined && range.start < range.end && start < horizon)
-        report({ start, end: grid.lastTimeOfFirstFrom(grid.floor(earlier(range.end, horizon) - 1n)) + 1n }, FINAL);
+        report({ start, end: grid.lastTimeOfFirstFrom(grid.floor(earlier(range.end, horizon) - 1n)) + 1n }, reason);
     }
     // Without units, a column may still have the horizon of its own device.
-    return units === undefined && definition.translated === undefined ? undefined : lowest;
+    return this.#units === undefined && translated === undefined ? undefined : lowest;
   }
 
   #nextSlice(definition: Definition): Slice | undefined {
@@ -177,6 +217,7 @@ export class RepairTask {
       assignment: this.#assignment,
       definition,
       units: this.#nextUnits(),
+      keys: this.#keys,
       isMissed: this.order.kind === "missed",
       changedFrom: this.#changedFrom,
     };
@@ -202,8 +243,9 @@ export class RepairTask {
     const all = this.#units;
     if (all === undefined) return undefined;
     let end = this.#nextUnit;
-    for (let devices = 0; end < all.length && devices < this.#maxDevices; end++)
-      devices += all[end]?.devices.length ?? 0;
+    const finalUntil = (at: number) => this.#finalUntil.get(all[at] as Unit);
+    const isAlike = (at: number) => at < all.length && finalUntil(at) === finalUntil(this.#nextUnit);
+    for (let devices = 0; isAlike(end) && devices < this.#maxDevices; end++) devices += all[end]?.devices.length ?? 0;
     return all.slice(this.#nextUnit, end);
   }
 
@@ -211,9 +253,13 @@ export class RepairTask {
     const { start, end } = slice.definition.grid.rowsOf(slice.range);
     if (start >= end) return;
     const protection = await this.#protectionOf(slice);
-    const { points, warning, unrepaired } = await repairSlice(this.#options, this.#parts, slice, protection);
+    const outcome = await repairSlice(this.#options, this.#parts, slice, protection);
+    const { points, warning, unrepaired, skipsTargets } = outcome;
     this.#points = Math.max(this.#points, points);
     if (warning !== undefined) this.#assignment.warn(warning);
+    if (skipsTargets) this.order.onSkipped(slice.range);
+    // The run has reported these targets, and the windows will be tried again.
+    if (skipsTargets && this.order.kind === "skipped") return;
     for (const [range, reason] of unrepaired) this.order.report(range, reason);
   }
 

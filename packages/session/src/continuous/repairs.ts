@@ -17,7 +17,10 @@ const SAVE_POSITION_MS = 60_000;
 const REPORTED_MS = 7 * 86_400_000;
 const FIRST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 30_000;
-const KINDS = ["changes", "missed", "refresh"] as const;
+/** The pauses before skipped targets are tried again. Their cause usually needs an operator. */
+const FIRST_SKIP_PAUSE_MS = 10_000;
+const LONGEST_SKIP_PAUSE_MS = 3_600_000;
+const KINDS = ["changes", "missed", "refresh", "skipped"] as const;
 
 /** The repairs of one continuous query on this node, during one attempt. */
 export class Repairs implements PollReader, BackgroundWork {
@@ -40,6 +43,8 @@ export class Repairs implements PollReader, BackgroundWork {
   #savedMs = Number.NEGATIVE_INFINITY;
   #notBeforeMs = 0;
   #pauseMs = FIRST_PAUSE_MS;
+  #skippedNotBeforeMs = 0;
+  #skipPauseMs = FIRST_SKIP_PAUSE_MS;
 
   constructor(options: SessionServiceOptions, parts: QueryParts, assignment: Assignment, runner: Runner) {
     this.#options = options;
@@ -141,10 +146,25 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#assignment.update({ missed: { from: String(start), to: String(end) } });
   }
 
+  /** Adds windows in which some targets could not be written. They are repeated after a pause without further skips. */
+  addSkipped(range: RunRange): void {
+    if (!this.isActive) return;
+    const { start, end } = hullOf(this.#assignment.unwritten, range);
+    this.#tasks.delete("skipped");
+    this.#skippedNotBeforeMs = this.#options.clock.monotonicMs() + this.#skipPauseMs;
+    this.#assignment.update({ unwritten: { from: String(start), to: String(end) } });
+  }
+
+  get #dueSkipped(): RunRange | undefined {
+    const { unwritten } = this.#assignment;
+    const isDue = unwritten !== undefined && this.#options.clock.monotonicMs() >= this.#skippedNotBeforeMs;
+    return isDue && this.isActive ? unwritten : undefined;
+  }
+
   get isDue(): boolean {
     const { progress, missed, nextRefresh } = this.#assignment;
     if (progress.trouble === "lasting" || this.#options.clock.monotonicMs() < this.#notBeforeMs) return false;
-    return this.#tasks.size > 0 || this.#queue.length > 0 || (missed ?? nextRefresh) !== undefined;
+    return this.#tasks.size > 0 || this.#queue.length > 0 || (missed ?? nextRefresh ?? this.#dueSkipped) !== undefined;
   }
 
   /** Repairs one slice. Never rejects. */
@@ -178,7 +198,8 @@ export class Repairs implements PollReader, BackgroundWork {
       const changed = this.#tasks.has(kind) ? undefined : this.#nextRange(kind);
       if (changed === undefined) continue;
       const report = (range: RunRange, reason: string) => this.#report(kind, range, reason);
-      this.#tasks.set(kind, new RepairTask(this.#options, this.#parts, this.#assignment, { kind, changed, report }));
+      const order = { kind, changed, report, onSkipped: (range: RunRange) => this.addSkipped(range) };
+      this.#tasks.set(kind, new RepairTask(this.#options, this.#parts, this.#assignment, order));
     }
     const [task] = this.#tasks.values();
     if (task === undefined) return this.#takePending();
@@ -186,6 +207,7 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#tasks.delete(kind);
     this.#tasks.set(kind, task);
     const isDone = await task.step(this.#definition);
+    if (kind === "skipped") return this.#saveSkipped(task, isDone);
     if (isDone) this.#tasks.delete(kind);
     if (kind === "changes") this.#takePending();
     else if (kind === "missed") this.#saveMissed(task, isDone);
@@ -196,6 +218,8 @@ export class Repairs implements PollReader, BackgroundWork {
     const { missed, nextRefresh } = this.#assignment;
     if (kind === "missed") return missed && { ...missed, devices: undefined };
     if (kind === "changes") return this.#nextChanges();
+    const skipped = this.#dueSkipped;
+    if (kind === "skipped") return skipped && { ...skipped, devices: undefined };
     if (nextRefresh === undefined) return undefined;
     this.#refresh = { number: nextRefresh.number, isComplete: true };
     return { start: BigInt(nextRefresh.from), end: BigInt(nextRefresh.to), devices: undefined };
@@ -220,6 +244,20 @@ export class Repairs implements PollReader, BackgroundWork {
   #saveMissed({ start, order }: RepairTask, isDone: boolean): void {
     const missed = isDone ? undefined : { from: String(start), to: String(order.changed.end) };
     this.#assignment.update({ missed });
+  }
+
+  #saveSkipped(task: RepairTask, isDone: boolean): void {
+    // `addSkipped` has ended the task.
+    if (this.#tasks.get("skipped") !== task) {
+      this.#skipPauseMs = Math.min(2 * this.#skipPauseMs, LONGEST_SKIP_PAUSE_MS);
+      return;
+    }
+    if (isDone) {
+      this.#tasks.delete("skipped");
+      this.#skipPauseMs = FIRST_SKIP_PAUSE_MS;
+    }
+    const unwritten = isDone ? undefined : { from: String(task.start), to: String(task.order.changed.end) };
+    this.#assignment.update({ unwritten });
   }
 
   #saveRefresh({ start, end }: RunRange): void {

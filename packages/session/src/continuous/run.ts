@@ -97,6 +97,7 @@ export async function computeRun(
     ].filter((warning) => warning !== false);
     return {
       output: { points, targets: targetCount },
+      skipsTargets: outcome.skippedTargets.length > 0,
       ...(omission !== undefined && { omission }),
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };

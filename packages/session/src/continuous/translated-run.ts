@@ -41,6 +41,7 @@ async function computeTranslatedRun(
   const output = { points: 0, targets: 0 };
   const skipped: string[] = [];
   let overwritten = 0;
+  let skipsTargets = false;
   let expired: ExpiredRows | undefined;
   let roundingNote: string | undefined;
   let failure: RingtideError | undefined;
@@ -57,11 +58,13 @@ async function computeTranslatedRun(
       overwritten += outcome.lines?.mergedCount ?? 0;
       expired = addExpired(expired, outcome.expired);
       roundingNote ??= outcome.roundingNote;
+      skipsTargets ||= outcome.skippedTargets.length > 0;
       skipped.push(...outcome.skippedSources, ...outcome.skippedTargets);
     } catch (error) {
       // One measurement must not stop the others.
       if (!isErrorOfTarget(error)) throw error;
       failure ??= error;
+      skipsTargets = true;
       skipped.push(`skipped ${setIntoOf(statement).parent.join(".")}: ${error.message}`);
     }
     skipped.splice(MAX_LISTED);
@@ -78,7 +81,12 @@ async function computeTranslatedRun(
     isEarly && earlyRunNote(since),
     expired !== undefined && expiredNote(expired, options.precision, session.zone),
   ].filter((warning) => warning !== false);
-  return { output, ...(omission && { omission }), ...(warnings.length > 0 && { warning: warnings.join("; ") }) };
+  return {
+    output,
+    skipsTargets,
+    ...(omission && { omission }),
+    ...(warnings.length > 0 && { warning: warnings.join("; ") }),
+  };
 }
 
 /** Returns the tag keys of GROUP BY, among which `*` stands for those that exist now. */

@@ -406,6 +406,8 @@ export interface CreateContinuousQueryStatement {
   readonly endBefore: Duration;
   /** The scheduled time of one run, from which the others are counted. No run is earlier. */
   readonly boundary: TimeExpression;
+  /** Set unless `boundary` is the default. */
+  readonly hasBoundary?: true;
   /** If true, `boundary` is instead the start of that run's range, as in IoTDB 0.13. */
   readonly boundaryBeginsRange: boolean;
   /** TIMEOUT POLICY DISCARD: if several runs are due, only the newest is executed. */

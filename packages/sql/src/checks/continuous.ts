@@ -92,6 +92,7 @@ export function buildContinuousQuery(written: WrittenQuery, options: ParseOption
     name: newName(written.name),
     ...spans,
     boundary: resample.boundary ?? (isEarlier ? { kind: "now", offset: 0n } : { kind: "ticks", value: origin }),
+    ...(resample.boundary !== undefined && { hasBoundary: true }),
     boundaryBeginsRange: isEarlier,
     discards,
     body,

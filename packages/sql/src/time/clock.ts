@@ -11,7 +11,7 @@ export function clockOf(
   interval: Duration,
   offset: Duration | undefined,
   place: Place,
-  { precision }: ParseOptions,
+  { precision }: Pick<ParseOptions, "precision">,
 ): GroupByClock {
   const { months = 0, ticks = 0n } = offset ?? {};
   if (interval.months > 0) return { interval, offset: ticks, offsetMonths: (ORIGIN_MONTHS + months) % interval.months };
