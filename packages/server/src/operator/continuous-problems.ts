@@ -44,7 +44,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       problem: "continuous-query-skips-series",
       text,
       advice:
-        "it writes all other series. Correct the sender and the series, or exclude them from the query; then fill the gap with SELECT INTO (docs/continuous-queries.md)",
+        "it writes all other series. Correct the sender and the series, or exclude them from the query; skipped targets are then filled in (docs/continuous-queries.md)",
       commands: SHOW_QUERIES,
     })),
     ...named(idle, ({ output }) =>

@@ -84,7 +84,8 @@ export async function readHorizons(
     for (const { path, time, isDatabase } of await read())
       if (time > ((isDatabase ? ofDatabases : ofDevices).get(path) ?? time - 1n)) throw horizonsMoved();
   };
-  return { highest, listed: [...ofDevices, ...ofDatabases], of, confirm };
+  const listed = [...ofDevices, ...ofDatabases];
+  return { highest, listed, of, confirm };
 }
 
 /**

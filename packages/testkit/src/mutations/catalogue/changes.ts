@@ -66,8 +66,8 @@ export const CHANGE_MUTATIONS: readonly Mutation[] = [
   {
     name: "horizon-read-before-the-rows",
     file: `${SESSION}/continuous/horizons.ts`,
-    pattern: "return { highest, of, confirm };",
-    replacement: "return { highest, of, confirm: NO_HORIZONS.confirm };",
+    pattern: "return { highest, listed, of, confirm };",
+    replacement: "return { highest, listed, of, confirm: NO_HORIZONS.confirm };",
     what: "a repair does not read the horizons again after the rows",
   },
   {
