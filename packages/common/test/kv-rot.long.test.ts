@@ -72,8 +72,8 @@ it(`returns everything that a store has, or reports the damage, whichever bit of
   cpSync(store, sound, { recursive: true });
   const content = await contentOf(sound);
   expect(content.length).toBeGreaterThan(500);
-  // The lock file and LevelDB's text logs are not data.
-  const files = readdirSync(store).filter((name) => !/^LO/.test(name));
+  // The lock file and LevelDB's text logs are not data, and a link is only another name of its table.
+  const files = readdirSync(store).filter((name) => !/^LO|\.link$/.test(name));
   expect(files.filter((name) => name.endsWith(".ldb")).length).toBeGreaterThan(1);
   const rotten = join(directory, "rotten");
   let refused = 0;

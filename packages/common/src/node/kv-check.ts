@@ -198,21 +198,27 @@ async function read(file: FileHandle, position: number, length: number): Promise
  */
 export async function checkStore(directory: string): Promise<void> {
   const names = new Set(await namesIn(directory));
+  const manifest = await currentManifest(directory, names);
+  if (manifest === undefined) return;
+  for (const [number, sizeBytes] of await liveTables(manifest)) await checkTable(directory, names, number, sizeBytes);
+  for (const name of names) if (/^\d+\.log$/.test(name)) await checkLog(join(directory, name));
+}
+
+/** Returns the path of the MANIFEST, or undefined if the directory has no store yet. */
+export async function currentManifest(directory: string, names: ReadonlySet<string>): Promise<string | undefined> {
   const current = join(directory, "CURRENT");
   if (!names.has("CURRENT")) {
     // LevelDB would create a new store here. That is correct only if there are no tables or logs either.
     if (Array.from(names).some((name) => /^\d+\.(ldb|sst|log)$/.test(name))) throw damaged(current, "is missing");
-    return;
+    return undefined;
   }
   const text = await guarded("read", current, () => readFile(current, "latin1"));
   const manifest = /^(MANIFEST-\d+)\n$/.exec(text)?.[1];
   if (manifest === undefined || !names.has(manifest)) throw damaged(current, "does not name an existing MANIFEST");
-  const tables = await liveTables(join(directory, manifest));
-  for (const [number, sizeBytes] of tables) await checkTable(directory, names, number, sizeBytes);
-  for (const name of names) if (/^\d+\.log$/.test(name)) await checkLog(join(directory, name));
+  return join(directory, manifest);
 }
 
-async function namesIn(directory: string): Promise<string[]> {
+export async function namesIn(directory: string): Promise<string[]> {
   try {
     return await guarded("list", directory, () => readdir(directory));
   } catch (error) {
@@ -222,7 +228,8 @@ async function namesIn(directory: string): Promise<string[]> {
   }
 }
 
-async function liveTables(path: string): Promise<ReadonlyMap<number, number>> {
+/** Returns the size of each table that a MANIFEST lists, by its number. */
+export async function liveTables(path: string): Promise<ReadonlyMap<number, number>> {
   const bytes = await guarded("read", path, () => readFile(path));
   try {
     const live = readManifest(bytes);
@@ -240,12 +247,16 @@ async function checkTable(
   number: number,
   sizeBytes: number,
 ): Promise<void> {
-  const name = [`${digits(number)}.ldb`, `${digits(number)}.sst`].find((one) => names.has(one));
-  if (name === undefined) throw damaged(join(directory, `${digits(number)}.ldb`), "is missing");
-  const path = join(directory, name);
+  const name = [fileNameOf(number, "ldb"), fileNameOf(number, "sst")].find((one) => names.has(one));
+  if (name === undefined) throw damaged(join(directory, fileNameOf(number, "ldb")), "is missing");
+  await checkTableFile(join(directory, name), sizeBytes);
+}
+
+/** Throws DISK_CORRUPT if a table is damaged. `sizeBytes` is its size in the MANIFEST, if that still lists it. */
+export async function checkTableFile(path: string, sizeBytes?: number): Promise<undefined> {
   const file = await guarded("open", path, () => open(path));
   try {
-    const offset = await guarded("read", path, () => damageInTable(file, sizeBytes));
+    const offset = await guarded("read", path, async () => damageInTable(file, sizeBytes ?? (await file.stat()).size));
     if (offset !== undefined) throw damagedAt(path, offset);
   } finally {
     await file.close();
@@ -257,8 +268,8 @@ async function checkLog(path: string): Promise<void> {
   if (offset !== undefined) throw damagedAt(path, offset);
 }
 
-function digits(number: number): string {
-  return String(number).padStart(6, "0");
+export function fileNameOf(number: number, extension: string): string {
+  return `${String(number).padStart(6, "0")}.${extension}`;
 }
 
 function damagedAt(path: string, offset: number): RingtideError {

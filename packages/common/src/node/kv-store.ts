@@ -8,6 +8,7 @@ import { createDisk, type DiskOptions } from "./disk.ts";
 import { guarded, spaceOf } from "./disk-errors.ts";
 import { checkStore } from "./kv-check.ts";
 import { kvError } from "./kv-errors.ts";
+import { TableLinks } from "./kv-links.ts";
 import { hasDurableWrites } from "./platform/files.ts";
 
 /**
@@ -19,14 +20,18 @@ const RETRY_MS = 500;
 
 /** Checks an open store regularly, because LevelDB does not notice when its tables are damaged later. */
 class KvWatch {
-  readonly #directory: string;
+  readonly #findDamage: (signal: AbortSignal) => Promise<RingtideError | undefined>;
   readonly #onDamage: (damage: RingtideError) => void;
   readonly #timer: NodeJS.Timeout;
   readonly #stopped = new AbortController();
   #running: Promise<void> | undefined;
 
-  constructor(directory: string, everyMs: number, onDamage: (damage: RingtideError) => void) {
-    this.#directory = directory;
+  constructor(
+    everyMs: number,
+    findDamage: (signal: AbortSignal) => Promise<RingtideError | undefined>,
+    onDamage: (damage: RingtideError) => void,
+  ) {
+    this.#findDamage = findDamage;
     this.#onDamage = onDamage;
     this.#timer = setInterval(() => {
       this.#running ??= this.#check().finally(() => {
@@ -36,7 +41,7 @@ class KvWatch {
   }
 
   async #check(): Promise<void> {
-    const found = await confirmedDamage(this.#directory, this.#stopped.signal);
+    const found = await this.#findDamage(this.#stopped.signal);
     if (found !== undefined && !this.#stopped.signal.aborted) this.#onDamage(found);
   }
 
@@ -120,6 +125,7 @@ export class KvStore {
   /** Set if LevelDB's fsync leaves data in the drive's cache. A sync of the directory flushes that cache. */
   readonly #syncingDisk: Disk | undefined;
   #store: Store;
+  #links: TableLinks;
   /** True if the store must be reopened before the next write. */
   #isSpoiled = false;
   /** True if the store was closed and reopening failed. It is unusable until reopening succeeds. */
@@ -137,11 +143,15 @@ export class KvStore {
     this.#directory = directory;
     this.#syncingDisk = hasDurableWrites(options.platform) ? undefined : createDisk(options);
     this.#store = store;
-    this.#watch = new KvWatch(directory, checkEveryMs, (damage) => {
-      if (this.#isSpoiled || this.#isDown) return; // opening the store checks it
-      this.#damage = damage;
-      this.#failure ??= damage;
-    });
+    this.#links = new TableLinks(directory);
+    this.#watch = new KvWatch(
+      checkEveryMs,
+      (signal) => this.#check(signal),
+      (damage) => {
+        if (this.#isSpoiled || this.#isDown) return; // opening the store checks it
+        this.#distrust(damage);
+      },
+    );
   }
 
   static async open(directory: string, checkEveryMs: number, options: DiskOptions): Promise<KvStore> {
@@ -151,7 +161,7 @@ export class KvStore {
   async get(key: Bytes): Promise<Bytes | undefined> {
     const waiting = this.#untilOpen();
     if (waiting !== undefined) await waiting;
-    const get = this.#guarded("get", () => this.#store.get(key));
+    const get = this.#guarded("get", () => this.#store.get(key)).finally(() => this.#requireIntactCompactions());
     this.#gets.add(get);
     try {
       return await get;
@@ -173,6 +183,7 @@ export class KvStore {
   async endIterator(iterator: StoreIterator): Promise<void> {
     try {
       await this.#guarded("read", () => iterator.close());
+      await this.#requireIntactCompactions();
     } finally {
       this.#iterators--;
     }
@@ -185,6 +196,7 @@ export class KvStore {
   async write(operations: Iterable<StoreOperation>, sync: boolean): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#isSpoiled) await this.#reopen();
+    await this.#requireIntactCompactions();
     try {
       await this.#guarded("write", () => writeInTurns(this.#store, operations, sync));
       if (sync && this.#syncingDisk !== undefined) await this.#syncingDisk.syncDir(this.#directory);
@@ -197,14 +209,34 @@ export class KvStore {
 
   /** Checks the store now, while it stays in use. */
   async findDamage(): Promise<RingtideError | undefined> {
-    return this.#damage ?? (await confirmedDamage(this.#directory, this.#closing.signal));
+    return this.#damage ?? (await this.#check(this.#closing.signal));
+  }
+
+  async #check(signal: AbortSignal): Promise<RingtideError | undefined> {
+    return (await this.#links.update()) ?? (await confirmedDamage(this.#directory, signal));
+  }
+
+  /** It follows each read, which may have seen the result of a compaction, and precedes each write, which may start one. */
+  async #requireIntactCompactions(): Promise<void> {
+    const damage = await this.#links.update();
+    if (damage === undefined) return;
+    this.#distrust(damage);
+    throw damage;
+  }
+
+  #distrust(damage: RingtideError): void {
+    this.#damage = damage;
+    this.#failure ??= damage;
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#watch.stop();
     await this.#reopening?.catch(() => undefined);
-    if (!this.#isDown) await this.#guarded("close", () => this.#store.close());
+    if (this.#isDown) return;
+    await this.#guarded("close", () => this.#store.close());
+    // The next opening reports any damage.
+    await this.#links.removeAll();
   }
 
   /** Waits until the store can be read. Undefined when it can be read now. */
@@ -237,6 +269,7 @@ export class KvStore {
     this.#isDown = true;
     try {
       this.#store = await openStore(this.#directory);
+      this.#links = new TableLinks(this.#directory);
     } catch (error) {
       if (error instanceof RingtideError && !hasCode(error, "DISK_FULL")) this.#failure = error;
       throw error;
@@ -280,6 +313,9 @@ async function writeInTurns(store: Store, operations: Iterable<StoreOperation>, 
 async function openStore(directory: string): Promise<Store> {
   await refuseIfOpen(directory);
   await checkStore(directory);
+  // A crash leaves links behind. In a copy of the directory, they are no longer the same files as the tables.
+  const damage = await new TableLinks(directory).removeAll();
+  if (damage !== undefined) throw damage;
   const store: Store = new Level<Bytes, Bytes>(directory, STORE_OPTIONS);
   try {
     await store.open();
