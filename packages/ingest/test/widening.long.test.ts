@@ -1,10 +1,5 @@
-import type { Caller } from "@ringtide/session";
 import { beforeAll, expect, it } from "vitest";
-import { BodyWrite } from "../src/lines/body.ts";
-import { ExportFile } from "../src/lines/export-file.ts";
-import { NameCache } from "../src/lines/name-cache.ts";
-import { RecentLines } from "../src/lines/recent-lines.ts";
-import { BatchWriter } from "../src/rows/batch-writer.ts";
+import { type LineWriter, lineWriter } from "./line-writer.ts";
 import { publish, TestNode } from "./mqtt/support.ts";
 
 /* Three nodes with one replica each, so that the first knows the types of only some devices. */
@@ -13,27 +8,11 @@ const LARGE = 2n ** 53n + 1n;
 const HOSTS = ["a", "b", "c", "d", "e", "f"];
 
 let node: TestNode;
-let caller: Caller;
-let writer: BatchWriter;
+let write: LineWriter;
 beforeAll(async () => {
   node = await TestNode.start(3, { default_replica_num: "1" });
-  const serving = node.host.serving();
-  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", endpoint: "influx" });
-  caller = { node: serving, principal: await node.run(logIn) };
-  writer = new BatchWriter(node.host, "line");
+  write = await lineWriter(node);
 });
-
-/** Returns the messages for the refused values. */
-async function write(database: string, ...lines: readonly string[]): Promise<readonly string[]> {
-  async function* chunks(): AsyncGenerator<Uint8Array> {
-    yield new TextEncoder().encode(`${lines.join("\n")}\n`);
-  }
-  const parts = { host: node.host, cache: new NameCache(), recentLines: () => new RecentLines(), writer };
-  const report = await node.run(
-    new BodyWrite(parts, { ...caller, logInMs: 0 }, new ExportFile(database, ""), "ms").run(chunks()),
-  );
-  return report.first.map(({ message }) => message);
-}
 
 const valuesOf = async (path: string) => Object.values(await node.values(path));
 const widen = (path: string) => node.sql(`ALTER TIMESERIES ${path} SET DATA TYPE DOUBLE`);

@@ -50,6 +50,8 @@ export interface LearnedTypes {
   readonly untilMs: number;
   /** The cluster's count of widenings when `types` was last checked. */
   widenings: number;
+  /** When `types` and `unwidened` were last empty. */
+  sinceMs: number;
 }
 
 export interface BatchOutcome {
@@ -66,10 +68,12 @@ interface BatchWriteParts extends SharedWrite {
   readonly host: EndpointHost;
   readonly caller: Caller;
   readonly learned: ByteCache<LearnedTypes>;
+  /** What was learned before this time may be about deleted series. */
+  readonly deletingUntilMs: number;
   readonly adjustments: EventCounts<Adjustment>;
 }
 
-/** A learned type is dropped after this time, because the series may have been deleted. */
+/** A learned type is dropped after this time, because the series may have expired, or its deletion may not be listed. */
 const LEARNED_MS = 60_000;
 /** An attempt learns the type conflicts of one group. This bounds the attempts if types keep changing. */
 const MAX_TYPE_ROUNDS = 256;
@@ -132,12 +136,19 @@ export class BatchWrite {
   }
 
   #learnedOf(device: string): LearnedTypes | undefined {
-    const { host, caller, learned } = this.#parts;
+    const { host, caller, learned, deletingUntilMs } = this.#parts;
     const entry = learned.get(device);
     if (entry === undefined) return undefined;
-    if (entry.untilMs <= host.clock.monotonicMs()) {
+    const nowMs = host.clock.monotonicMs();
+    if (entry.untilMs <= nowMs) {
       learned.delete(device);
       return undefined;
+    }
+    if (entry.sinceMs < deletingUntilMs) {
+      // Converted values would create a deleted series again, with its old type.
+      entry.types.clear();
+      entry.unwidened.clear();
+      entry.sinceMs = nowMs;
     }
     const { widenings } = caller.node.cluster.metaState;
     if (entry.widenings !== widenings) {
@@ -353,6 +364,7 @@ export class BatchWrite {
     const entry = this.#learnedOf(device) ?? {
       types: new Map(),
       unwidened: new Map(),
+      sinceMs: host.clock.monotonicMs(),
       untilMs: host.clock.monotonicMs() + LEARNED_MS,
       widenings: caller.node.cluster.metaState.widenings,
     };

@@ -1,3 +1,4 @@
+import type { ClusterApi } from "@ringtide/cluster";
 import { ByteCache, type ErrorCode } from "@ringtide/common";
 import type { Adjustment, Caller, EndpointHost, Protocol } from "@ringtide/session";
 import { type BatchOutcome, BatchWrite, type LearnedTypes } from "./batch-write.ts";
@@ -13,6 +14,9 @@ export class BatchWriter {
   readonly #host: EndpointHost;
   readonly #protocol: Protocol;
   readonly #learned = new ByteCache<LearnedTypes>(LEARNED_BYTES);
+  /** The number that the next listed deletion gets. */
+  #nextDeletion = 1;
+  #deletingUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: EndpointHost, protocol: Protocol) {
     this.#host = host;
@@ -35,8 +39,9 @@ export class BatchWriter {
     const sinceMs = host.calls.nowMs;
     return shared.write(caller.principal, { bytes: batch.sizeBytes }, async (write) => {
       const adjustments = new EventCounts<Adjustment>();
+      const deletingUntilMs = this.#noticeDeletions(caller.node.cluster);
       const outcome = await new BatchWrite(
-        { ...write, host, caller, learned: this.#learned, adjustments },
+        { ...write, host, caller, learned: this.#learned, deletingUntilMs, adjustments },
         batch,
       ).run();
       const { rows, points, refusals, expired } = outcome;
@@ -59,5 +64,17 @@ export class BatchWriter {
       }
       return outcome;
     });
+  }
+
+  /**
+   * Returns when the latest deletion has ended at the latest. It is listed before it is applied. Even one of points may
+   * remove series, as InfluxQL's DELETE does.
+   */
+  #noticeDeletions({ metaState: { deletions } }: ClusterApi): number {
+    const { clock, config } = this.#host;
+    const next = deletions.firstNumber + deletions.list.length;
+    if (next !== this.#nextDeletion) this.#deletingUntilMs = clock.monotonicMs() + config.writeOperationTimeoutMs;
+    this.#nextDeletion = next;
+    return this.#deletingUntilMs;
   }
 }
