@@ -62,6 +62,8 @@ export interface Names {
   measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]>;
   /** Returns the measurement if `measurements` would reuse it. */
   cached(source: MeasurementSource, expected: readonly string[] | undefined): Measurement | undefined;
+  /** Makes all later answers current. Returns false if the earlier ones were, too. */
+  stopReusing(): boolean;
   /** Returns the names that a pattern matches. It yields to the event loop, because a pattern may be slow. */
   matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>>;
 }

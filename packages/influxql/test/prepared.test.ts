@@ -81,6 +81,7 @@ function contextAt(now: bigint, measurement = CPU): Context {
     names: {
       measurements: async () => [measurement],
       cached: () => measurement,
+      stopReusing: () => false,
       matching: async () => new Set(),
     },
     query: () => Promise.reject(new Error("a translation has run a query")),

@@ -11,7 +11,7 @@ import type {
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { Statement, TypeName } from "@ringtide/sql";
-import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
+import type { ColumnBatch, LastNames, SeriesType, Typed } from "@ringtide/tsfile";
 import type { ResultNotes } from "./note.ts";
 
 /** The interface through which queries access the cluster. */
@@ -145,6 +145,8 @@ export interface ResultSet extends ResultNotes {
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
   /** Set only with `takesPoints`. The single batch then holds the points for these names; see `lastRowsOf`. */
   readonly lastNames?: LastNames;
+  /** At least one of the selected series for each measurement and type. Those that only WHERE reads may be missing. */
+  readonly namedSeries?: () => readonly { readonly measurement: string; readonly type: SeriesType }[];
   /** Can be iterated once. Reaching the end or calling `return()` releases the query's resources in the cluster. */
   readonly batches: AsyncIterable<ColumnBatch>;
 }

@@ -94,6 +94,7 @@ function* openOrClose(run: QueryRun, open: (steps: WatchedSteps) => Steps<OpenRe
       ...(yield* open(steps)),
       notes: run.notes,
       revisedFrom: () => run.findings.all.flatMap(({ kind, time }) => (kind === METER_REVISION ? time : [])),
+      namedSeries: () => run.namedSeries,
       bufferedBytes: () => run.budget.usedBytes,
       received: () => run.received,
       steps: () => steps.figures,

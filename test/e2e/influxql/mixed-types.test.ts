@@ -3,6 +3,7 @@ import { sharedCluster } from "../../support/shared-cluster.ts";
 import { InfluxClient } from "./support.ts";
 
 let client: InfluxClient;
+let measurements = 0;
 
 beforeAll(async () => {
   client = new InfluxClient(await sharedCluster(), "odd");
@@ -48,4 +49,35 @@ it.each([
   expect(rows.map((row) => row.map(String).join(" "))).toEqual(expected);
   const warning = { level: "warning", text: expect.stringMatching(`^skipped .*host:${skipped}.v`) };
   expect(messages).toEqual(skipped === undefined ? [] : [warning]);
+});
+
+/** The first device has the type `before`, and the statement has just been answered when a second one gets another. */
+it.each([
+  ["sum(v) FROM $", "1i", "2.5"],
+  ["v + 1, v % 2, -v FROM $", "1i", "2.5"],
+  ["max(v) FROM $ WHERE time >= 0 AND time < 4ms GROUP BY time(1ms) fill(0.5)", "1i", "2.5"],
+  ["sum(x) FROM (SELECT last(v) AS x FROM $ GROUP BY host)", "1i", "2.5"],
+  ["sum(v) FROM $, m", "1i", "2.5"],
+  ["w FROM $ WHERE v / 2 > 1", "1i", "2.5"],
+  ["w FROM $ WHERE v > 2", "1i", "2.5"],
+  ["mean(v) FROM $", '"off"', "2.5"],
+  ["v * 2 FROM $", '"off"', "2.5"],
+  ["w FROM $ WHERE v > 2", '"off"', "2.5"],
+  ["w FROM $ WHERE v > 2 OR host = 'c'", "true", "2.5"],
+  ["w FROM $ WHERE v = 'n/a'", "1.5", '"n/a"'],
+  ["w FROM $ WHERE v =~ /a/", "1.5", '"n/a"'],
+  ["w FROM (SELECT w FROM $ WHERE v = true)", "1.5", "true"],
+  ["w, v::string FROM $", "1.5", '"n/a"'],
+  ["v::float FROM $", '"off"', "2.5"],
+  ["mean(v) FROM $ WHERE host = 'b'", "1.5", '"n/a"'],
+])("SELECT %s sees at once that a field of %s also has %s", async (rest, before, added) => {
+  const name = `n${++measurements}`;
+  const statement = `SELECT ${rest.replace("$", name)}`;
+  await client.write(`${name},host=a v=${before},w=1 1`);
+  for (let run = 0; run < 3; run++) await client.ask(statement);
+  await client.write(`${name},host=b v=${added},w=2 2`);
+  const { text } = await client.ask(statement);
+  // A wildcard always reads the current names.
+  await client.ask(`SELECT * FROM ${name}`);
+  expect(text).toBe((await client.ask(statement)).text);
 });

@@ -79,6 +79,8 @@ class RequestNames implements Names {
   /** Compiling takes longer than matching, and a list of names is matched in chunks. */
   readonly #matchers = new Map<string, (name: string) => boolean>();
   #bytes = 0;
+  #mayReuse = true;
+  #hasReused = false;
 
   constructor(request: NamesRequest, clock: Clock, kept: ByteCache<Kept>) {
     this.#request = request;
@@ -88,11 +90,22 @@ class RequestNames implements Names {
   }
 
   cached(source: MeasurementSource, expected: readonly string[] | undefined): Measurement | undefined {
+    if (!this.#mayReuse) return undefined;
     const { lastDeletionMs } = this.#request;
     if (lastDeletionMs !== undefined && this.#clock.wallMs() - lastDeletionMs < AFTER_DELETION_MS) return undefined;
     const { key } = this.#keysOf(source);
     const known = key === undefined ? undefined : this.#recent(key)?.measurement;
-    return known && expected?.every((one) => known.tags.has(one) || known.fields.has(one)) ? known : undefined;
+    if (known === undefined || !expected?.every((one) => known.tags.has(one) || known.fields.has(one)))
+      return undefined;
+    this.#hasReused = true;
+    return known;
+  }
+
+  stopReusing(): boolean {
+    const hadReused = this.#hasReused;
+    this.#mayReuse = false;
+    this.#hasReused = false;
+    return hadReused;
   }
 
   #keysOf(source: MeasurementSource): { name: PolicyName; policyKey: string; key: string | undefined } {

@@ -264,6 +264,10 @@ export class QueryRun {
     return this.#replies.reduce((total, { series, seriesCount }) => total + (seriesCount ?? series.length), 0);
   }
 
+  get namedSeries(): readonly ResolvedSeries[] {
+    return this.#replies.flatMap(({ series }) => series);
+  }
+
   /** What the groups have sent so far. */
   get received(): Received {
     const { receivedBytes, blocks } = this.#replies.reduce(addTraffic, this.#followUps);
