@@ -187,6 +187,31 @@ describe("on several nodes, a template", () => {
     expect(await at.series()).toEqual(typesOf(...FLEET));
   });
 
+  it.each([0, 1, 2])("applies on node %i although that was unreachable during SET and ALTER", async (away) => {
+    const at = await fleet({}, [CREATE, "CREATE DATABASE root.f"]);
+    const asked = await at.through((away + 1) % 3);
+    const returned = await at.through(away);
+    const { network } = at.cluster.world;
+    const { name } = at.cluster.node(away);
+    const others = at.cluster.nodes.flatMap((node) => (node.name === name ? [] : node.name));
+    for (const [statement, measurement] of [
+      [SET, "a"],
+      ["ALTER TEMPLATE t ADD (c INT64)", "c"],
+    ] as const) {
+      network.partition([name], others);
+      await at.cluster.run(10_000);
+      await asked.sql(statement);
+      network.healAll();
+      await returned.sql(...FLEET.map((device) => insert(`${device}${measurement}`, measurement)));
+    }
+    expect(await at.series("root.f.*.a")).toEqual(
+      FLEET.flatMap((device) => [`${device}a.a INT32`, `${device}c.a INT32`]),
+    );
+    expect(await at.series("root.f.*.c")).toEqual(
+      FLEET.flatMap((device) => [`${device}a.c INT64`, `${device}c.c INT64`]),
+    );
+  });
+
   it("is either unset, or used and still set, when both are asked for at the same time", async () => {
     const at = await fleet({}, [CREATE]);
     const [one, other] = [await at.during(at.cluster.connect()), await at.during(at.cluster.connect())];
