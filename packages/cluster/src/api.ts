@@ -12,6 +12,7 @@ import type { MetaFreshness } from "./coordinator/meta-freshness.ts";
 import type { NodeQueries } from "./coordinator/node-queries.ts";
 import type { ReadOptions, ReadView } from "./coordinator/read-view.ts";
 import type { ClusterTime } from "./health/cluster-time.ts";
+import type { MessageBatches } from "./health/message-batches.ts";
 import type { SourceContacts } from "./health/source-contacts.ts";
 import type { MetaState } from "./meta/state.ts";
 import type { StorageGroupChange } from "./meta/storage-groups.ts";
@@ -79,8 +80,9 @@ export interface ClusterApi {
   readonly record: FormationRecord;
   /** Records the source clusters that sync rows to this node. */
   readonly sourceContacts: Pick<SourceContacts, "heard">;
-  /** Returns the status of every member; undefined for a node that does not respond within 1 s. */
-  clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
+  readonly messageBatches: Pick<MessageBatches, "begin" | "end">;
+  /** Returns the status of every member, or only of some; undefined for a node that does not respond within 1 s. */
+  clusterStatus(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   clearCaches(): void;
   /** Registers a task that ticks on this node, at least five times per second. */
   whileRunning(task: LeaderTask): void;

@@ -89,6 +89,7 @@ export { type GroupBudgets, groupShares } from "./group/group-host.ts";
 export { openCore } from "./group/open-core.ts";
 export { RaftGroup } from "./group/raft-group.ts";
 export { TurnQueue } from "./group/turn-queue.ts";
+export type { MessageBatch } from "./health/message-batches.ts";
 export { NodeHealth } from "./health/node-health.ts";
 export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";

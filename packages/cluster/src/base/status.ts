@@ -397,6 +397,8 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   readonly iotdb?: Address;
   /** The clusters that have sent rows to the node since it started. Absent if there are none. */
   readonly sources?: readonly SourceContact[];
+  /** The age of the oldest batch of MQTT messages that is not written yet. Absent if there is none, and before 0.7. */
+  readonly messageBatchMs?: number;
   /** The time since the scrub last had read all data files that were due. */
   readonly scrubBehindMs?: number;
   /** The number of diverged replica states that the node has set aside. Absent if 0. */

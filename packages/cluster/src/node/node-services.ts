@@ -15,6 +15,7 @@ import { Absences } from "../health/absences.ts";
 import { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { ExportPrograms } from "../health/export-programs.ts";
+import { MessageBatches } from "../health/message-batches.ts";
 import { NodeHealth } from "../health/node-health.ts";
 import { NodeSeries } from "../health/node-series.ts";
 import { Peers } from "../health/peers.ts";
@@ -109,6 +110,7 @@ export function createServices(
     identity,
     onRemoved,
     absences,
+    messageBatches: new MessageBatches(ports.clock),
     ...{ membership, health, time, peers, replicaHealth, replicas, series, transport, files, turns },
     ...{ sourceContacts, syncClientErrors, exportPrograms: new ExportPrograms(ports.clock) },
   };

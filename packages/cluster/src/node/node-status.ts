@@ -60,6 +60,7 @@ export class NodeStatuses {
     const spaceShortages = files.space.shortages;
     const doors = options.endpointAddresses?.() ?? {};
     const secret = keyring.status;
+    const messageBatchMs = this.#services.messageBatches.oldestAgeMs;
     return {
       node: self,
       version: VERSION,
@@ -80,6 +81,7 @@ export class NodeStatuses {
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
       ...options.endpointsStatus?.(),
+      ...(messageBatchMs !== undefined && { messageBatchMs }),
       alertReceivers: options.alertReceivers?.(),
       ...(sources.length > 0 && { sources }),
       ...(syncClientErrors.list.length > 0 && { senderTroubles: syncClientErrors.list }),

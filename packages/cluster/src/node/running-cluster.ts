@@ -28,6 +28,7 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import { DiskShares } from "../health/disk-shares.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
 import { isIsolated } from "../health/isolation.ts";
+import type { MessageBatches } from "../health/message-batches.ts";
 import type { Peers } from "../health/peers.ts";
 import type { SourceContacts } from "../health/source-contacts.ts";
 import type { SyncClientErrors } from "../health/sync-client-errors.ts";
@@ -342,6 +343,10 @@ export class RunningCluster implements ClusterApi {
 
   get absences(): Absences {
     return this.#services.absences;
+  }
+
+  get messageBatches(): MessageBatches {
+    return this.#services.messageBatches;
   }
 
   get sourceContacts(): SourceContacts {

@@ -1,3 +1,4 @@
+import type { MessageBatch } from "@ringtide/cluster";
 import { asRingtideError, hasCode, type RingtideError, sleep, type Timer } from "@ringtide/common";
 import type { Port } from "@ringtide/rpc";
 import type { Caller, EndpointHost } from "@ringtide/session";
@@ -55,6 +56,8 @@ export class WriteQueue {
   /** The senders of the previous write that have not sent again. Once all have, waiting longer would gain little. */
   readonly #awaited = new Set<Sender>();
   #open = new Gathering();
+  /** Stands for `#open` in the status of the node, once it has a message. */
+  #openBatch: MessageBatch | undefined;
   #state: "idle" | "gathering" | "starting" | "writing" = "idle";
   #timer: Timer | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
@@ -134,6 +137,7 @@ export class WriteQueue {
   #append(receipt: Receipt, payloadBytes: number, read: (into: Gathering) => void): void {
     const open = this.#open;
     const before = open.sizeBytes;
+    this.#openBatch ??= this.caller.node.cluster.messageBatches.begin();
     open.receipts.push(receipt);
     open.payloadBytes += receipt.topic.length + payloadBytes;
     read(open);
@@ -167,13 +171,16 @@ export class WriteQueue {
     const { host, total } = this.#parts;
     const gathering = this.#open;
     const { sizeBytes } = gathering;
+    const batch = this.#openBatch as MessageBatch;
     this.#open = new Gathering();
+    this.#openBatch = undefined;
     this.#state = "writing";
     this.#startedMs = host.clock.monotonicMs();
     gathering.report(host.protocols);
-    const writing = this.#write(gathering);
+    const writing = this.#write(gathering, batch.sinceMs);
     this.#wake();
     const failure = await writing;
+    this.caller.node.cluster.messageBatches.end(batch);
     total.bytes -= sizeBytes;
     this.obstacle = undefined;
     this.#awaited.clear();
@@ -213,7 +220,7 @@ export class WriteQueue {
    * Retries until the oldest message has waited too long. Messages for a tenant without disk space fail at once, because
    * those of other tenants would wait behind them.
    */
-  async #write(gathering: Gathering): Promise<Failure | undefined> {
+  async #write(gathering: Gathering, sinceMs: number): Promise<Failure | undefined> {
     const { host, stopping, payloads } = this.#parts;
     const { receipts } = gathering;
     const { arrivedMs, sender } = receipts[0] as Receipt;
@@ -231,7 +238,7 @@ export class WriteQueue {
         }
         written ??= { deferred: await this.#writeRows(caller, gathering) };
         if (gathering.sparkplug.length === 0) return written.deferred;
-        const deferred = await this.#writeSparkplug(caller, gathering);
+        const deferred = await this.#writeSparkplug(caller, gathering, sinceMs);
         if (deferred === undefined) return written.deferred;
         return { error: deferred.error, receipts: [...(written.deferred?.receipts ?? []), ...deferred.receipts] };
       } catch (thrown) {
@@ -264,11 +271,16 @@ export class WriteQueue {
   }
 
   /** The same for Sparkplug, whose messages all belong to one tenant. */
-  async #writeSparkplug(caller: Caller, { sparkplug: messages }: Gathering): Promise<Failure | undefined> {
+  async #writeSparkplug(
+    caller: Caller,
+    { sparkplug: messages }: Gathering,
+    sinceMs: number,
+  ): Promise<Failure | undefined> {
     const { sparkplug, writer } = this.#parts;
     const error = await sparkplug.write({
       caller,
       messages,
+      sinceMs,
       key: queueKey(caller),
       maxBytes: writer.maxBatchBytes,
       writeRows: async (rows) => (await this.#writeRows(caller, rows))?.error,

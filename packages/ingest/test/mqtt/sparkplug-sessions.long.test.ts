@@ -4,7 +4,7 @@ import type { IPublishPacket } from "mqtt-packet";
 import { beforeAll, expect, it } from "vitest";
 import { Plant } from "./plant.ts";
 import { bdSeq, Edge } from "./sparkplug.ts";
-import type { TestNode } from "./support.ts";
+import type { TestClient, TestNode } from "./support.ts";
 
 let plant: Plant;
 let node: TestNode;
@@ -110,6 +110,60 @@ it.each(["DDATA/d", "DBIRTH/e"])("a connection that begins with %s waits for a s
   slow.send(...births);
   await edge.client.take(2);
   expect(await valuesOf(edge)).toEqual({ b: [1], _available: [true, true] });
+});
+
+/** Moves an edge node away from a listener that holds its next messages for this long. Returns its previous client. */
+async function leaveSlowNode(id: string, delayMs: number): Promise<{ edge: Edge; slow: TestClient }> {
+  const { host } = node;
+  node.host = { ...host, config: { ...host.config, commitDelayMs: delayMs } };
+  node.restartListener();
+  node.host = host;
+  const edge = await Edge.connect(node, id);
+  const slow = edge.client;
+  slow.send(edge.packet("NBIRTH", [bdSeq(1)]), edge.packet("DBIRTH/d", defining("a", "b")));
+  await slow.take(2);
+  await node.cluster.run(10);
+  await edge.moveToNewNode();
+  return { edge, slow };
+}
+
+it.each([
+  ["NBIRTH", 8000],
+  ["DBIRTH", 8000],
+  ["NBIRTH", 25_000],
+])("data waits for a rebirth with %s that another node holds for %i ms", async (kind, delayMs) => {
+  const { edge, slow } = await leaveSlowNode(`held${kind}${delayMs}`, delayMs);
+  if (kind === "NBIRTH") slow.send(edge.packet("NBIRTH", [bdSeq(1)]));
+  slow.send(edge.packet("DBIRTH/d", defining("b", "a")));
+  await node.cluster.run(100);
+  await edge.send("DDATA/d", first(1));
+  expect(await valuesOf(edge)).toEqual({ b: [1], _available: [true, true] });
+});
+
+it("data is not acknowledged if it stalls behind another node's rebirth, and can be sent again", async () => {
+  const { edge, slow } = await leaveSlowNode("outwaited", 40_000);
+  slow.send(edge.packet("DBIRTH/d", defining("b", "a")));
+  await node.cluster.run(100);
+  const data = edge.packet("DDATA/d", first(1));
+  edge.client.send(data);
+  await node.until(() => edge.client.isEnded || edge.client.received.length > 0);
+  expect(edge.client.received.map(({ cmd }) => cmd)).not.toContain("puback");
+  await edge.moveToNewNode();
+  await edge.deliver({ ...data, dup: true });
+  expect(await valuesOf(edge)).toEqual({ b: [1], _available: [true, true] });
+});
+
+it("two nodes that take over edge nodes at the same time do not wait for each other", async () => {
+  const edges = [await bornEdge("swapped1"), await bornEdge("swapped2")];
+  for (const edge of edges) await edge.moveToNewNode();
+  const sinceMs = node.nowMs;
+  for (const edge of edges) {
+    edge.client.send(edge.packet("DDATA/d", first(1)));
+    await node.cluster.run(100);
+  }
+  for (const edge of edges) await edge.client.take(1);
+  expect(node.nowMs - sinceMs).toBeLessThan(7000);
+  for (const edge of edges) expect((await valuesOf(edge))["a"]).toEqual([1]);
 });
 
 it("a rebirth that another node stores after many retries still takes effect", async () => {

@@ -16,6 +16,7 @@ import { Gathering, refuse, type SparkplugMessage } from "../gathering.ts";
 import { type Receipt, type Sender, STALL_MS } from "../message.ts";
 import type { Payloads } from "../payloads.ts";
 import { EdgeNode, seqAfter, seqOf } from "./edge-node.ts";
+import { awaitEarlierBatches } from "./handover.ts";
 import { SparkplugMessages } from "./messages.ts";
 import type { Units } from "./metrics.ts";
 import { adopt, type Changes, changesOf } from "./records.ts";
@@ -38,6 +39,8 @@ interface SparkplugWrite {
   readonly caller: Caller;
   /** Messages are removed once they are written. */
   readonly messages: SparkplugMessage[];
+  /** When the queue began the batch of these messages. */
+  readonly sinceMs: number;
   /** Names the queue. Each has its own edge nodes, so that no two writes change one at a time. */
   readonly key: string;
   readonly maxBytes: number;
@@ -58,6 +61,13 @@ interface Survey {
   connection: number | undefined;
   lastSeq: number | undefined;
   needsRecords: boolean;
+}
+
+interface Surveys {
+  readonly surveys: ReadonlyMap<string, Survey>;
+  readonly readyMs: number;
+  /** True if an edge node continues on a new connection, after messages that this node has not seen. */
+  readonly hasHandover: boolean;
 }
 
 /**
@@ -126,7 +136,8 @@ export class SparkplugWriter {
   async #prepare(write: SparkplugWrite, edges: Map<string, EdgeNode>): Promise<number> {
     const { caller, messages, key } = write;
     const { clock } = this.#host;
-    const { surveys, readyMs } = this.#survey(write);
+    const { surveys, readyMs, hasHandover } = this.#survey(write);
+    if (hasHandover) await awaitEarlierBatches(caller.node.cluster, clock, write.sinceMs);
     if (readyMs > clock.monotonicMs()) await sleep(clock, readyMs - clock.monotonicMs());
     let bytes = 0;
     await forEachConcurrently(surveys.values(), CONCURRENT_READS, async ({ edge, needsRecords }) => {
@@ -141,10 +152,11 @@ export class SparkplugWriter {
   }
 
   /** Finds the edge nodes that the user may write, and until when their data should wait for births. */
-  #survey({ caller, messages, key }: SparkplugWrite): { surveys: ReadonlyMap<string, Survey>; readyMs: number } {
+  #survey({ caller, messages, key }: SparkplugWrite): Surveys {
     const nowMs = this.#host.clock.monotonicMs();
     const surveys = new Map<string, Survey>();
     let readyMs = 0;
+    let hasHandover = false;
     for (const { topic, reading, receipt } of messages) {
       let survey = surveys.get(topic.edgePath);
       if (survey === undefined) {
@@ -167,13 +179,14 @@ export class SparkplugWriter {
       const isHandover = hasMoved && isGap;
       if (isBreak && !isOfSession && seq !== undefined && (isHandover || nowMs - edge.waitedMs >= RECHECK_MS)) {
         readyMs = Math.max(readyMs, receipt.arrivedMs + BIRTH_WAIT_MS, isHandover ? firstMs + HANDOVER_MS : 0);
+        hasHandover ||= isHandover;
         edge.waitedMs = nowMs;
         edge.recheckMs = Math.min(edge.recheckMs, nowMs + RECHECK_MS);
       }
       survey.connection = connection;
       survey.lastSeq = seq ?? survey.lastSeq;
     }
-    return { surveys, readyMs };
+    return { surveys, readyMs, hasHandover };
   }
 
   #connectionOf({ sender, arrivedMs }: Receipt): Connection {
