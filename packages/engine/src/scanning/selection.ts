@@ -20,7 +20,7 @@ export interface Shape {
 /** Ids are never reused, so they may be sparse. An array by id may be this many times as long as the selection. */
 const MAX_ID_SPREAD = 64;
 /** The filter of sparse ids has at least 2 to this power entries for each device. */
-const FILTER_BITS = 5;
+const FILTER_BITS = 4;
 export const DEVICES_PER_STEP = 4096;
 /** A selection is not kept if it lists more ids for each device than this. */
 const MAX_KEPT_IDS = 16;
@@ -73,7 +73,7 @@ export class Selection {
     this.#minId = min;
     this.#sparse = max - min < MAX_ID_SPREAD * length ? undefined : new Map();
     this.#dense = new Uint32Array(this.#sparse === undefined ? Math.max(0, max - min + 1) : 0);
-    this.#filter = new Uint8Array(this.#sparse === undefined ? 0 : 2 ** (Math.ceil(Math.log2(length)) + FILTER_BITS));
+    this.#filter = new Uint8Array(this.#sparse === undefined ? 0 : 1 << (32 - Math.clz32(length) + FILTER_BITS));
     this.#index();
   }
 
