@@ -1,3 +1,4 @@
+import { damageDataFiles } from "@ringtide/testkit";
 import { describe, expect, it } from "vitest";
 import { exporting, insert } from "./support/exporting.ts";
 
@@ -85,11 +86,28 @@ it("refuses a deletion that is too large to reach the table, and takes its parts
   await follows();
   await expect(sql("DELETE FROM root.a")).rejects.toMatchObject({
     code: "QUERY_TOO_LARGE",
-    message: expect.stringContaining("exported tables would keep"),
+    message: expect.stringContaining("an export or sync target would keep"),
   });
   await follows();
   expect(await table("root.a")).toHaveLength(2400);
   await sql("DELETE FROM root.b", "DELETE FROM root.a.x", "DELETE FROM root.a.y");
   await follows();
   expect(await table("root.a")).toEqual([]);
+});
+
+it("refuses a deletion of rows in a damaged file until its repair, unless the export keeps them anyway", async () => {
+  const { site, cluster, sql, create, follows, table } = await exporting();
+  await sql(insert("root.a.d", 1, 1), insert("root.a.dropped", 1, 1));
+  await create();
+  await follows();
+  const repair = await damageDataFiles(cluster);
+  // A read reconnects first, or the outcome of the deletion would be unknown.
+  await sql("SHOW DATABASES");
+  await expect(sql("DELETE FROM root.a.d")).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+  await sql("DELETE TIMESERIES root.a.dropped.s");
+  await repair();
+  site.startCollectors();
+  await sql("DELETE FROM root.a.d");
+  await cluster.run(30_000);
+  expect(await table("root.a")).toEqual(["root.a.dropped 1000 s=1"]);
 });

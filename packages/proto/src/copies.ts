@@ -113,6 +113,8 @@ export interface CopyNote {
   readonly conflicts?: CopyNotices;
   /** Series in which a deletion left rows on the target. */
   readonly heldBack?: CopyNotices;
+  /** The paths whose deletions reach the target only with the spans of their visible rows. Absent means all. */
+  readonly pathsNeedingSpans?: readonly string[];
 }
 
 /** The number of occurrences since the feed was created, and the latest one. */

@@ -1,5 +1,7 @@
+import { utf8Bytes } from "@ringtide/common";
 import type { AheadNote, ChangeFeedPosition, CopyNote, CopyNotices, CopyRefusal } from "@ringtide/proto";
 import type { NoticeKind } from "./report.ts";
+import type { SenderSettings } from "./settings.ts";
 import type { Place } from "./sync-log.ts";
 
 /** In UTF-16 code units. A note holds at most 64 KiB, and a unit takes up to 3 bytes. */
@@ -9,6 +11,8 @@ const FEW_REFUSAL_UNITS = 8 * 1024;
 /** The JSON overhead per rejected series. */
 const FRAME_UNITS = 25;
 const MAX_REASON_UNITS = 200;
+/** A longer `sync_storage_groups` is not noted, so the node assumes that all paths are synced. */
+const MAX_PATHS_BYTES = 1024;
 
 /** The note that is stored with a group's feed: progress and rejected series, shared by the clients of all nodes. */
 export class GroupNote {
@@ -90,14 +94,33 @@ export class GroupNote {
   /** Serializes the note with the position that the range has reached, by default the stored one. */
   textAt(at: Partial<Place> | undefined = this.#before): string {
     const refused = Array.from(this.#refused.values());
+    const { pathsNeedingSpans } = this.#before;
     const note: CopyNote = {
       ...(at?.place !== undefined && { end: at.end, cut: at.cut, place: at.place }),
       ...(refused.length > 0 && { refused, moreRefused: this.#moreRefused }),
       ...(this.#ahead !== undefined && { ahead: this.#ahead }),
       ...this.#notices,
+      ...(pathsNeedingSpans !== undefined && { pathsNeedingSpans }),
     };
     return JSON.stringify(note);
   }
+}
+
+/**
+ * Returns the note with the paths for which the node must refuse a deletion whose spans it cannot list, or undefined if
+ * it has them already.
+ */
+export function withPathsNeedingSpans(text: string, settings: SenderSettings): string | undefined {
+  const note = read(text);
+  const pathsNeedingSpans = pathsNeedingSpansOf(settings);
+  if (JSON.stringify(pathsNeedingSpans) === JSON.stringify(note.pathsNeedingSpans)) return undefined;
+  return JSON.stringify({ ...note, pathsNeedingSpans });
+}
+
+function pathsNeedingSpansOf({ sendsDeletions, storageGroups }: SenderSettings): CopyNote["pathsNeedingSpans"] {
+  if (sendsDeletions !== true) return [];
+  if (storageGroups.length === 0 || utf8Bytes(JSON.stringify(storageGroups)).length > MAX_PATHS_BYTES) return undefined;
+  return storageGroups;
 }
 
 export function aheadIn(text: string): AheadNote | undefined {

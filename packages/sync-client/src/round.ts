@@ -4,6 +4,7 @@ import { Ahead } from "./ahead.ts";
 import { isForPeople } from "./attempts.ts";
 import type { Meeting } from "./meeting.ts";
 import { NewestFirst } from "./newest-first.ts";
+import { withPathsNeedingSpans } from "./notes.ts";
 import { type Interruption, RangeTransfer, type TransferParts } from "./range-transfer.ts";
 import { type Progress, timeLeft } from "./report.ts";
 
@@ -79,7 +80,7 @@ export class Round {
     const isAlone = source.feeds.filter(({ settings }) => settings.kind !== "ahead").length === 1;
     for (let ranges = 0; ranges < 2; ranges++) {
       const finished = this.#finished(group);
-      const next = await attempts.run(() => this.#next(group, finished));
+      const next = await attempts.run(async () => this.#noteSettings(group, await this.#next(group, finished)));
       if (next.state === "elsewhere") tally.elsewhere++;
       if (next.state === "idle") await this.#aheadOf(group).rest(next, source.feeds);
       if (next.state !== "range" || next.end === undefined) return;
@@ -105,6 +106,16 @@ export class Round {
       log.note(group, undefined);
       return node.next(request);
     }
+  }
+
+  /** Tells the group which deletions the target follows, if that has changed. Returns `next` with the new note. */
+  async #noteSettings(group: number, next: CopyNext): Promise<CopyNext> {
+    const { node, feed, settings } = this.#parts;
+    const note = next.state === "elsewhere" ? undefined : withPathsNeedingSpans(next.note, settings);
+    if (note === undefined) return next;
+    // Without a period, the request starts no range.
+    const noted = await node.next({ feed: feed.id, group, everyMs: 0, note });
+    return { ...next, note: noted.note };
   }
 
   async #sendRange(

@@ -1,12 +1,16 @@
-import { EPOCH_MS, SMALL_SIZES } from "@ringtide/testkit";
+import { damageDataFiles, EPOCH_MS, SMALL_SIZES } from "@ringtide/testkit";
 import { amount } from "@ringtide/testkit/testing";
 import { beforeAll, describe, expect, it } from "vitest";
+import type { SenderSettings } from "../src/index.ts";
 import { Site } from "./support/sites.ts";
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const YEARS = [EPOCH_MS - 800 * DAY, EPOCH_MS - 400 * DAY, EPOCH_MS - DAY - HOUR];
 const TODAY = [EPOCH_MS - 2000, EPOCH_MS - 1000];
+const TOO_LARGE = { code: "QUERY_TOO_LARGE", message: expect.stringContaining("sync target") };
+/** Enough virtual time for the data groups to drop a database. */
+const DROP_MS = 30_000;
 
 /** Each way to delete all rows of GROUP.d.s. */
 const DELETIONS = [
@@ -199,28 +203,70 @@ describe("when reading the series takes longer than the write timeout", () => {
     return files.flat().sort((a, b) => a - b);
   }
 
-  it.each(["DELETE FROM root.many", "DELETE STORAGE GROUP root.many"])(
-    "%s succeeds, and the series that were not read are held back",
-    async (statement) => {
-      const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
-      for (let i = 0; i < COUNT; i++) await edge.write(`root.many.d${i}.s`, YEARS);
-      await edge.send(centre);
-      await expect(edge.run(statement)).resolves.toBeUndefined();
-      expect(await edge.rows("SELECT s FROM root.many.*")).toEqual([]);
-      const { heldBack = 0 } = await edge.send(centre);
-      expect(heldBack).toBeGreaterThan(0);
-      expect(heldBack).toBeLessThan(COUNT);
-      expect(await centre.rows("SELECT s FROM root.many.* ALIGN BY DEVICE")).toHaveLength(heldBack * YEARS.length);
-    },
-  );
+  const DEVICES = Array.from({ length: COUNT }, (_, i) => `root.many.d${i}`);
+  const ALL_ROWS = "SELECT s FROM root.many.* ALIGN BY DEVICE";
 
-  it("the source deletes a series with a long history, and the target keeps all of its rows", async () => {
+  async function writeMany(site: Site): Promise<void> {
+    for (const device of DEVICES) await site.write(`${device}.s`, YEARS);
+    await site.run("FLUSH");
+  }
+
+  it.each(["DELETE FROM", "DELETE TIMESERIES"])("%s is refused, and its parts arrive", async (statement) => {
+    const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+    await writeMany(edge);
+    await edge.send(centre);
+    await expect(edge.run(`${statement} root.many.**`)).rejects.toMatchObject(TOO_LARGE);
+    expect(await edge.rows(ALL_ROWS)).toHaveLength(COUNT * YEARS.length);
+    await edge.run(...DEVICES.map((device) => `${statement} ${device}.s`));
+    expect((await edge.send(centre)).heldBack).toBeUndefined();
+    expect(await centre.rows(ALL_ROWS)).toEqual([]);
+  });
+
+  it("the deletion of a series with a long history is refused", async () => {
     const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
     const times = await writeHistory(edge, "root.long.d.s");
     await edge.send(centre);
-    await expect(edge.run("DELETE TIMESERIES root.long.d.s")).resolves.toBeUndefined();
-    expect(await edge.send(centre)).toMatchObject({ heldBack: 1 });
-    expect([await edge.times("root.long.d.s"), await centre.times("root.long.d.s")]).toEqual([undefined, times]);
+    await expect(edge.run("DELETE TIMESERIES root.long.d.s")).rejects.toMatchObject(TOO_LARGE);
+    expect(await edge.times("root.long.d.s")).toEqual(times);
+  });
+
+  it.each<Partial<SenderSettings>>([
+    { sendsDeletions: false },
+    { sendsDeletions: "all" },
+    { storageGroups: ["root.other"] },
+  ])("a deletion runs with %j, until the client has the default settings again", async (settings) => {
+    const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+    await writeMany(edge);
+    await edge.send(centre, settings);
+    await expect(edge.run("DELETE FROM root.many")).resolves.toBeUndefined();
+    await writeMany(edge);
+    await edge.send(centre);
+    await expect(edge.run("DELETE FROM root.many")).rejects.toMatchObject(TOO_LARGE);
+  });
+
+  it("DROP DATABASE takes the time that it needs, and can be undone", async () => {
+    const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
+    await writeMany(edge);
+    await writeHistory(edge, "root.many.long.s");
+    const rows = await edge.rows(ALL_ROWS);
+    await edge.send(centre);
+    await edge.run("DROP DATABASE root.many");
+    await edge.cluster.run(DROP_MS);
+    expect((await edge.send(centre)).heldBack).toBeUndefined();
+    expect(await centre.rows(ALL_ROWS)).toEqual([]);
+    await edge.run("UNDO DELETION 1");
+    expect(await edge.rows(ALL_ROWS)).toEqual(rows);
+  });
+
+  it("a cluster that relays the deletions applies them in parts", async () => {
+    const { edge, centre, top } = await Site.startWith(SLOW, "edge", "centre", "top");
+    await writeMany(edge);
+    await edge.send(centre);
+    await centre.send(top);
+    await edge.run(...DEVICES.map((device) => `DELETE FROM ${device}.s`));
+    await edge.send(centre);
+    expect((await centre.send(top)).heldBack).toBeUndefined();
+    expect(await top.rows(ALL_ROWS)).toEqual([]);
   });
 
   it("the target keeps a series that it cannot check for remaining rows, and sync continues", async () => {
@@ -238,6 +284,74 @@ describe("when reading the series takes longer than the write timeout", () => {
     device.slow(1);
     expect(edge.said).toContainEqual(expect.stringContaining("could not check in time"));
     expect(await centre.times("root.long.d.s")).toEqual([]);
+  });
+});
+
+it("refuses a deletion whose spans exceed a log entry", async () => {
+  const { edge, centre } = await Site.startWith({ flags: { raft_log_buffer_size: "65536" } }, "edge", "centre");
+  // Each of the 2,400 series has its own time span, which takes 32 bytes of the deletion's log entry.
+  const names = Array.from({ length: 40 }, (_, at) => `s${at}`);
+  for (let device = 0; device < 60; device++) {
+    const rows = names.map((_, row) => `(${device * 100 + row}, ${names.map((_, at) => (at === row ? 1 : "NULL"))})`);
+    await edge.run(`INSERT INTO root.wide.half${device % 2}.d${device}(time, ${names}) VALUES ${rows}`);
+  }
+  await edge.send(centre);
+  await expect(edge.run("DELETE FROM root.wide")).rejects.toMatchObject(TOO_LARGE);
+  await edge.run("DELETE FROM root.wide.half0", "DELETE FROM root.wide.half1");
+  expect((await edge.send(centre)).heldBack).toBeUndefined();
+  expect(await centre.rows("SELECT s0 FROM root.wide.** ALIGN BY DEVICE")).toEqual([]);
+});
+
+describe("with a damaged file", () => {
+  async function synced() {
+    const sites = await Site.start("edge", "centre", "top");
+    await sites.edge.write("root.a.d.s", YEARS);
+    await sites.edge.send(sites.centre);
+    await sites.centre.send(sites.top);
+    return sites;
+  }
+
+  it.each([
+    ["DELETE FROM root.a.d.s", []],
+    ["DELETE TIMESERIES root.a.d.s", undefined],
+  ])("%s is refused until the repair", async (statement, left) => {
+    const { edge, centre } = await synced();
+    const repair = await damageDataFiles(edge.cluster);
+    // A read reconnects first, or the outcome of the deletion would be unknown.
+    await edge.run("SHOW DATABASES");
+    await expect(edge.run(statement)).rejects.toMatchObject({ ...TOO_LARGE, code: "DISK_CORRUPT" });
+    await repair();
+    await edge.run(statement);
+    await edge.send(centre);
+    expect(await centre.times("root.a.d.s")).toEqual(left);
+  });
+
+  it("DROP DATABASE completes after the repair", async () => {
+    const { edge, centre } = await synced();
+    const repair = await damageDataFiles(edge.cluster);
+    await expect(edge.run("DROP DATABASE root.a")).rejects.toThrow("still being dropped in the background");
+    await repair();
+    await edge.cluster.run(DROP_MS);
+    await edge.send(centre);
+    expect(await centre.times("root.a.d.s")).toBeUndefined();
+  });
+
+  it("a cluster that relays a deletion takes it after the repair", async () => {
+    const { edge, centre, top } = await synced();
+    const repair = await damageDataFiles(centre.cluster);
+    await edge.run("DELETE FROM root.a.d.s");
+    await expect(edge.send(centre, { maxFailures: 1 })).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+    await repair();
+    await edge.send(centre);
+    await centre.send(top);
+    expect(await top.times("root.a.d.s")).toEqual([]);
+  });
+
+  it("a deletion of paths that are not synced runs", async () => {
+    const { edge, centre } = await synced();
+    await edge.send(centre, { storageGroups: ["root.b"] });
+    await damageDataFiles(edge.cluster);
+    await expect(edge.run("DELETE FROM root.a.d.s")).resolves.toBeUndefined();
   });
 });
 

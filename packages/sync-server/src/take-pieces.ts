@@ -87,7 +87,8 @@ async function takeItems(
       return;
     } catch (error) {
       const refusal = asRingtideError(error);
-      if (refusal.code === "TABLET_TOO_LARGE") return takeHalves(range, all, refusal, taken, options);
+      if (refusal.code === "TABLET_TOO_LARGE" || refusal.code === "QUERY_TOO_LARGE")
+        return takeHalves(range, all, refusal, taken, options);
       if (refusal.code === "SOURCE_CONFLICT") {
         all = resolved(all, refusal, taken);
         continue;
@@ -102,7 +103,10 @@ async function takeItems(
   }
 }
 
-/** Widened columns may no longer fit in one entry. Writes them in halves, and drops only an indivisible item. */
+/**
+ * Widened columns may no longer fit in one entry, and deletions may be too large to reach this cluster's own exports and
+ * targets. Writes the items in halves. Drops only an indivisible one that exceeds an entry.
+ */
 async function takeHalves(
   range: IncomingRange,
   all: readonly ImportItem[],
@@ -115,6 +119,7 @@ async function takeHalves(
   const halves =
     middle > 0 ? [all.slice(0, middle), all.slice(middle)] : only && divideItem(only)?.map((part) => [part]);
   if (halves === undefined) {
+    if (refusal.code !== "TABLET_TOO_LARGE") throw refusal;
     if (only !== undefined) range.rejectedColumns.leaveOutItem(only, refusal.message, taken.refused);
     return;
   }

@@ -19,6 +19,7 @@ export { SimMetrics } from "./ports/sim-metrics.ts";
 export { Machine, Process, World } from "./ports/world.ts";
 export { SeededRandom } from "./random/seeded-random.ts";
 export { BackupSite, type RestoreChoice, SAFE } from "./sim/backup/backup-site.ts";
+export { damageDataFiles } from "./sim/damaged-files.ts";
 export { ExportSite, LAKE, rowsOfCluster } from "./sim/export/export-site.ts";
 export { TableReader } from "./sim/export/table-reader.ts";
 export { Troubles } from "./sim/faults/troubles.ts";

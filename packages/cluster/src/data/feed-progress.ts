@@ -125,14 +125,16 @@ function plain({ index, name }: ChangeFeedPosition): ChangeFeedPosition {
 }
 
 /** A note is opaque, and need not be a `CopyNote`. */
-function readNote(note: Uint8Array): Noted {
-  let parsed: CopyNote | null;
+export function copyNoteIn(note: Uint8Array): CopyNote {
   try {
-    parsed = JSON.parse(utf8Text(note)) as CopyNote | null;
+    return (JSON.parse(utf8Text(note)) as CopyNote | null) ?? {};
   } catch {
     return {};
   }
-  const { refused, moreRefused, conflicts, heldBack } = parsed ?? {};
+}
+
+function readNote(note: Uint8Array): Noted {
+  const { refused, moreRefused, conflicts, heldBack } = copyNoteIn(note);
   const notices = { ...(conflicts?.latest && { conflicts }), ...(heldBack?.latest && { heldBack }) };
   if (!Array.isArray(refused) || refused.length === 0) return notices;
   const count = refused.length + (Number(moreRefused) || 0);

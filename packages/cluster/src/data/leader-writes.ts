@@ -7,6 +7,7 @@ import {
   RingtideError,
   splitSeries,
   tenantOf,
+  within,
   yieldTurn,
 } from "@ringtide/common";
 import {
@@ -78,6 +79,8 @@ const LOOK_AGAIN_MS = 500;
 const SOON_MS = 1000;
 /** Assigned timestamps keep ascending when the clocks go back by less than this. A larger step is a correction. */
 const MAX_STEP_BACK_MS = 60_000;
+/** The time limit for dropping a storage group whose rows must first be read for a sync target. */
+const SYNCED_DROP_MS = 3_600_000;
 
 /**
  * Proposes writes on the leader of a data group. Nodes of every release apply entries as they are, so the leader
@@ -95,6 +98,8 @@ export class LeaderWrites {
   /** The term for which the fields above are valid. Other leaders may write before this replica's next term. */
   #term = 0;
   #last: LogPlace = { index: 0 };
+  /** The running drops of storage groups, by term, path and number. */
+  readonly #drops = new Map<string, Promise<Applied>>();
 
   constructor(parts: LeaderWritesParts) {
     this.#parts = parts;
@@ -151,12 +156,25 @@ export class LeaderWrites {
     const synced = this.#synced.commandOf(payload, checked);
     const removing = this.removals.commandOf(payload, checked);
     if ((synced ?? removing) === undefined || this.#isRepeat(checked)) return undefined;
-    const deadline = new Deadline(this.#parts.clock, timeoutMs);
-    const append = (log: LeaderLog): Promise<Applied> =>
-      synced === undefined
-        ? log.append(payload, checked, deadline)
-        : this.#synced.propose(payload, synced, checked, log, deadline.leftMs);
-    return removing === undefined ? append(logOf()) : this.removals.propose(removing, logOf(), deadline, append);
+    const examine = (limitMs: number): Promise<Applied> => {
+      const deadline = new Deadline(this.#parts.clock, limitMs);
+      const append = (log: LeaderLog): Promise<Applied> =>
+        synced === undefined
+          ? log.append(payload, checked, deadline)
+          : this.#synced.propose(payload, synced, checked, log, deadline.leftMs);
+      return removing === undefined ? append(logOf()) : this.removals.propose(removing, logOf(), deadline, append);
+    };
+    if (synced?.kind !== "dropStorageGroup") return examine(timeoutMs);
+    return this.#joinDrop(`${this.#term} ${synced.storageGroup} ${checked.request?.sequence}`, examine, timeoutMs);
+  }
+
+  /** A drop cannot be refused, so its reads go on after the request has timed out. The retries wait for the same ones. */
+  #joinDrop(key: string, examine: (limitMs: number) => Promise<Applied>, timeoutMs: number): Promise<Applied> {
+    const drop = this.#drops.get(key) ?? examine(SYNCED_DROP_MS).finally(() => this.#drops.delete(key));
+    this.#drops.set(key, drop);
+    const late = () =>
+      new RingtideError("WRITE_TIMEOUT", "the rows of a dropped database are still being read for sync");
+    return within(drop, this.#parts.clock, timeoutMs, late);
   }
 
   async #proposeWithTimes(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {

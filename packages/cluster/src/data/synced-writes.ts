@@ -31,11 +31,12 @@ import {
   type TimeRange,
   withVisibleRows,
 } from "@ringtide/engine";
-import type { ChangeFeed } from "@ringtide/proto";
+import type { ChangeFeed, EndedExport } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { type ExportsView, overlapWith } from "./expiry-task.ts";
+import { copyNoteIn } from "./feed-progress.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
 import { type LeaderLog, patternsOf, prefixesOf } from "./log-watch.ts";
 import { readBeforeWrite, rowSpans } from "./row-spans.ts";
@@ -49,7 +50,7 @@ export interface SyncedWritesParts {
   readonly options: { readonly maxEntryBytes: number; readonly precision: Precision };
   readonly metaState: {
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
-    readonly exports: ExportsView;
+    readonly exports: ExportsView & { readonly history: readonly EndedExport[] };
     readonly ttls: readonly Ttl[];
     readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];
   };
@@ -82,15 +83,24 @@ export class SyncedWrites {
       : undefined;
   }
 
+  /** The tables of an ended export get the spans too if it is ever run again. */
   #needsSpans(command: Command): boolean {
-    return this.#hasTarget || this.#reachesExport(command);
+    const { tasks, deleted, history } = this.#parts.metaState.exports;
+    const ended = history.filter(({ outcome }) => outcome !== "REFUSED");
+    return this.#hasTarget || reachesExport(command, [...tasks, ...deleted, ...ended]);
   }
 
-  #reachesExport(command: Command): boolean {
-    // Dropping series removes nothing from an export.
-    if (command.kind !== "deleteData" && command.kind !== "import") return false;
-    const { tasks, deleted } = this.#parts.metaState.exports;
-    return [...tasks, ...deleted].some(({ path }) => prefixesOf(command).some(overlapWith(path)));
+  /** True if a current export or sync target would keep the rows for which the command has no spans. */
+  #requiresSpans(command: Command): boolean {
+    const { metaState, storage } = this.#parts;
+    const { tasks, deleted } = metaState.exports;
+    if (reachesExport(command, [...tasks, ...deleted])) return true;
+    const targets = new Set(metaState.feeds.flatMap(({ id, settings }) => (settings.kind === "sync" ? [id] : [])));
+    const paths = storage()
+      .feeds()
+      .filter(({ id, done, end }) => targets.has(id) && (done ?? end) !== undefined)
+      .flatMap(({ note }) => copyNoteIn(note).pathsNeedingSpans ?? ["root"]);
+    return prefixesOf(command).some((prefix) => paths.some((path) => areNested(prefix, path)));
   }
 
   get #hasTarget(): boolean {
@@ -127,11 +137,15 @@ export class SyncedWrites {
       const items = command.kind === "import" ? storage().missingOf(command) : [];
       const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
-      if (!this.#needsSpans(command)) return await log.append(payload, effects, deadline);
+      // An earlier attempt may have been applied meanwhile, and its retry must not be refused.
+      const { request } = decodeCommand(payload);
+      const isRepeat = request !== undefined && !storage().isNew(request);
+      if (isRepeat || !this.#needsSpans(command)) return await log.append(payload, effects, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
       const missing = command.kind === "import" ? { ...command, items } : command;
-      const bySeries = await this.#spansOf(missing, visibleFrom, room, deadline);
+      const { bySeries, skipped } = await this.#spansOf(missing, visibleFrom, room, deadline);
       const byDevice = new Map(written.entries().filter(([path]) => fits(room, BYTES.device + utf8Bytes(path).length)));
+      if (skipped > 0 || byDevice.size < written.size) this.#refuseIfRequired(missing);
       return await log.append(withVisibleRows(payload, { bySeries, byDevice }), effects, deadline);
     } finally {
       stopWatching();
@@ -154,12 +168,37 @@ export class SyncedWrites {
     };
   }
 
-  /**
-   * A series that cannot be read in time, or does not fit in the entry, gets no spans. A sync target then keeps its rows,
-   * and reports that. An export could not tell, so DELETE is refused.
-   */
+  /** Handles a deletion with incomplete spans. The meta group has already dropped a storage group, so that must go on. */
+  #refuseIfRequired(command: Command): void {
+    const { storage, logger } = this.#parts;
+    const group = groupName(storage().group);
+    if (command.kind !== "dropStorageGroup" && this.#requiresSpans(command))
+      throw new RingtideError(
+        "QUERY_TOO_LARGE",
+        `${group} has deleted nothing, because an export or sync target would keep some rows: they were not read within half of write_operation_timeout_ms, or their time spans exceed raft_log_buffer_size. Delete fewer series or a shorter time per statement, raise the timeout, or use a TTL`,
+      );
+    logger.warn(
+      "deletion is too large, too slow to read, or hits a damaged file; exports and sync targets keep some rows",
+      {
+        group,
+      },
+    );
+  }
+
+  /** Classifies a failed read: true if its series was deleted meanwhile, and so needs no spans. */
+  #isGone(command: Command, error: unknown): boolean {
+    if (!hasCode(error, "PATH_NOT_FOUND", "DISK_CORRUPT")) throw error;
+    if (error.code === "PATH_NOT_FOUND") return true;
+    if (!this.#requiresSpans(command)) return false;
+    throw new RingtideError(
+      "DISK_CORRUPT",
+      `${groupName(this.#parts.storage().group)} has deleted nothing, because an export or sync target would keep the rows of a damaged file. Repeat the deletion after its repair; see nodetool verify. ${error.message}`,
+    );
+  }
+
+  /** Also counts the series that get no spans, because they cannot be read in time or do not fit in the entry. */
   async #spansOf(command: Command, visibleFrom: (device: string) => bigint, room: Room, deadline: Deadline) {
-    const { clock, logger, options } = this.#parts;
+    const { clock, options } = this.#parts;
     const storage = this.#parts.storage();
     const minGap = MIN_GAP_MS * TICKS_PER_MS[options.precision];
     const pacer = new Pacer(clock);
@@ -183,32 +222,27 @@ export class SyncedWrites {
     };
     const deleted = await deletedBy(command, storage.schema, pacer);
     let skipped = deleted.reduce((sum, [all]) => sum + all.length, 0);
-    let damaged = 0;
     await readBeforeWrite(storage, deadline, async (signal) => {
       for (const [all, range] of deleted)
         for (const series of all) {
           if (signal.aborted) return;
-          const outcome = await add(series, range, signal).catch(outcomeOf);
-          if (outcome === true) skipped--;
-          else if (outcome === "damaged") damaged++;
+          if (await add(series, range, signal).catch((error: unknown) => this.#isGone(command, error))) skipped--;
           if (pacer.isDue) await pacer.pace();
         }
     });
-    // A damaged file must not block a deletion.
-    if (skipped > damaged && command.kind === "deleteData" && this.#reachesExport(command))
-      throw new RingtideError(
-        "QUERY_TOO_LARGE",
-        `${groupName(storage.group)} has deleted nothing, because exported tables would keep the rows of ${skipped - damaged} series: they were not read within half of write_operation_timeout_ms, or exceed raft_log_buffer_size. Delete fewer series or a shorter time per statement, or use a TTL`,
-      );
-    if (skipped > 0)
-      logger.warn(
-        "deletion is too large, too slow to read, or hits a damaged file; exports and sync targets keep some rows",
-        {
-          ...{ group: groupName(storage.group), series: skipped },
-        },
-      );
-    return bySeries;
+    return { bySeries, skipped };
   }
+}
+
+function reachesExport(command: Command, exports: readonly { readonly path: string }[]): boolean {
+  // Dropping series removes nothing from an export.
+  if (command.kind !== "deleteData" && command.kind !== "import") return false;
+  const prefixes = prefixesOf(command);
+  return new Set(exports.map(({ path }) => path)).values().some((path) => prefixes.some(overlapWith(path)));
+}
+
+function areNested(a: string, b: string): boolean {
+  return isPrefixPath(a, b) || isPrefixPath(b, a);
 }
 
 interface Room {
@@ -222,12 +256,6 @@ function fits(room: Room, bytes: number): boolean {
   return true;
 }
 
-/** Classifies a failed read: true if its series was deleted meanwhile, and so needs no spans. */
-function outcomeOf(error: unknown): true | "damaged" {
-  if (!hasCode(error, "PATH_NOT_FOUND", "DISK_CORRUPT")) throw error;
-  return error.code === "PATH_NOT_FOUND" ? true : "damaged";
-}
-
 function noteWritten(
   written: Map<string, TimeRange>,
   { device, from, to }: DeviceSpan,
@@ -235,8 +263,7 @@ function noteWritten(
   visibleFrom: (device: string) => bigint,
 ): void {
   const known = written.get(device);
-  if (known === undefined && !prefixes.some((prefix) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix)))
-    return;
+  if (known === undefined && !prefixes.some((prefix) => areNested(prefix, device))) return;
   const floor = visibleFrom(device);
   if (to < floor) return;
   const first = from > floor ? from : floor;
