@@ -410,9 +410,10 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
   /**
    * Writes a feed's change range to `directory` for `RangeReader`: hard links to data files, and a state file. The
    * rules for the directory are those of `exportSnapshot`. Throws BORDER_UNKNOWN if the feed's range does not end at
-   * `end`, and NO_CHECKPOINT until this replica has flushed up to `end`.
+   * `end`, and NO_CHECKPOINT until this replica has flushed up to `end`. A feed's first range has no deletions,
+   * or with `hasEarlierDeletions` all that the group still retains.
    */
-  exportRange(feed: number, end: FeedPosition, directory: string): Promise<void>;
+  exportRange(feed: number, end: FeedPosition, directory: string, hasEarlierDeletions?: boolean): Promise<void>;
   /**
    * Files that are missing or damaged, as found at opening, by a read or by `verify`. Reads that may need such a file
    * fail with DISK_CORRUPT (details: file).

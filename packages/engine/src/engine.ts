@@ -400,9 +400,9 @@ export class Engine implements ReplicaStorage {
     return this.#activities.run(() => exportSnapshot({ ...this.#exportSource(), allowsDamaged }, directory));
   }
 
-  exportRange(id: number, end: FeedPosition, directory: string): Promise<void> {
+  exportRange(id: number, end: FeedPosition, directory: string, hasEarlierDeletions = false): Promise<void> {
     const feed = () => this.feeds().find((one) => one.id === id);
-    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory));
+    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory, hasEarlierDeletions));
   }
 
   #exportSource(): ExportSource {

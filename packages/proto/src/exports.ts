@@ -208,11 +208,19 @@ export interface NextCall extends CollectorCall {
 }
 
 /** The request of `Rows`, which streams a slot batch: the changes of a range in some slots, as packs. */
+/** A table has had the changes of the slots [from, to) up to this log index. */
+export type ReachedIndex = readonly [from: number, to: number, index: number];
+
 export interface RowsCall extends CollectorCall {
   readonly end: ChangeFeedPosition;
   readonly epoch: number;
-  /** True for the first range of a feed, which has all rows and no deletions. */
+  /** True for the first range of a feed, which has all rows. */
   readonly isFirst: boolean;
+  /**
+   * For a first range: the positions that each table has reached over earlier feeds. It gets the deletions after them.
+   * SyncTools before 0.7.0 omit it.
+   */
+  readonly earlier?: readonly (readonly [table: string, reached: readonly ReachedIndex[]])[];
   readonly fromSlot: number;
   /** The slot batch ends with the slot in which it reaches this size. */
   readonly maxBytes: number;

@@ -167,7 +167,10 @@ async function link({ cluster }: Serving, command: CopyRequest<"link">): Promise
       "UNSUPPORTED",
       "this sync client or collector is older than release 0.6.0: upgrade it. The node keeps the changes until then",
     );
-  const request = { feed, group, end, copy: centre, ...(damaged !== undefined && { damaged }) };
+  const hasEarlierDeletions = cluster.metaState.feeds.some(
+    ({ id, settings }) => id === feed && settings.kind === "table",
+  );
+  const request = { feed, group, end, copy: centre, hasEarlierDeletions, ...(damaged !== undefined && { damaged }) };
   const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
   const otherDirectory = otherDirectoriesOf(cluster).find((other) => directory.startsWith(`${other}/`));
   return { directory, bytes, ...(otherDirectory !== undefined && { otherDirectory }) };

@@ -135,7 +135,7 @@ export class ExportRun {
     // The cluster has the SyncTool's report on its tables only a second later.
     const tables = this.#programs.tool.progress.tasks.flatMap((one) => one.tables);
     const compared =
-      "the cluster had no position for these tables, so all rows were compared. Rows that were deleted since the last export stay in the tables, and rows that expired before this export are missing";
+      "the cluster had no position for these tables, so all rows were compared. Rows that expired before this export are missing, and deleted rows stay if the cluster no longer has the record of their deletion";
     const differences = exportDifferences({ missesDeletions: false, ...report, tables });
     for (const text of [...(result.wasCompared ? [compared] : []), ...differences]) progress.say(`note: ${text}`);
     // Acknowledge the losses only now that they are printed, because no later run reports them.

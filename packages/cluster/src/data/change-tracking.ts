@@ -1,4 +1,4 @@
-import { Deadline, type GroupNumber, groupName, type Random, randomId } from "@ringtide/common";
+import { Deadline, type GroupNumber, groupName, type Random, randomId, supports } from "@ringtide/common";
 import { type Command, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -9,7 +9,11 @@ export interface ChangeTrackingParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly storage: () => ReplicaStorage;
   readonly leaderLog: () => LeaderLog;
-  readonly metaState: { readonly hasUntrackedData: boolean };
+  readonly metaState: {
+    readonly hasUntrackedData: boolean;
+    readonly clusterVersion: number;
+    readonly exports: { readonly tasks: readonly unknown[]; readonly history: readonly unknown[] };
+  };
   readonly confirmMeta: () => Promise<void>;
   /** True while the cluster has a continuous query, an alert rule or a subscription. */
   readonly hasReaders: () => boolean;
@@ -27,8 +31,8 @@ const RETRY_MS = 10_000;
 
 /** Keeps the marks of a replica while they have readers, and names the history of its group on the leader. */
 export class ChangeTracking {
-  /** Sets the first horizons right after an upgrade, before late rows move the first points. Tick it on the leader. */
-  readonly upgradeTask: PeriodicTask;
+  /** Begins the history if it is needed before a reader asks. Tick it on the leader. */
+  readonly startTask: PeriodicTask;
   readonly #parts: ChangeTrackingParts;
   #naming: Promise<void> | undefined;
   #askedUntilMs = 0;
@@ -36,14 +40,24 @@ export class ChangeTracking {
 
   constructor(parts: ChangeTrackingParts) {
     this.#parts = parts;
-    this.upgradeTask = new PeriodicTask(parts, {
+    this.startTask = new PeriodicTask(parts, {
       name: "set_horizons",
       failureMessage: "finding the first point of each device failed; retrying later",
       logFields: () => ({ group: groupName(parts.group) }),
       retryMs: RETRY_MS,
-      isWanted: () => parts.metaState.hasUntrackedData && !parts.storage().changes.hasBegun && parts.hasRoom(),
+      isWanted: () => this.#needsHistory && !parts.storage().changes.hasBegun && parts.hasRoom(),
       run: () => this.#name(),
     });
+  }
+
+  /**
+   * After an upgrade, the first horizons must be set before late rows move the first points. An export that loses its
+   * feed needs the recent deletions, which only a group with a history retains.
+   */
+  get #needsHistory(): boolean {
+    const { metaState } = this.#parts;
+    const { tasks, history } = metaState.exports;
+    return metaState.hasUntrackedData || (tasks.length + history.length > 0 && supports(metaState, "changesSince"));
   }
 
   /** Called periodically on every replica, so that a new leader has the marks too. */
@@ -82,8 +96,7 @@ export class ChangeTracking {
     const append = (command: Command): Promise<unknown> =>
       log.append(encodeCommand(undefined, command, epoch), NO_EFFECTS, new Deadline(clock, writeTimeoutMs));
     if (metaState.hasUntrackedData && !changes.hasBegun)
-      for await (const command of changes.firstHorizons(time.nowTicks(), this.upgradeTask.signal))
-        await append(command);
+      for await (const command of changes.firstHorizons(time.nowTicks(), this.startTask.signal)) await append(command);
     if (changes.history !== 0) return;
     await append({ kind: "nameHistory", name: randomId(random) });
     logger.info("tracking changes", { group: groupName(group) });

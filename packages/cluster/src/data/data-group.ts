@@ -438,7 +438,7 @@ export class DataGroup implements GroupReplica {
     if (role !== "leader") this.#seriesExpiry.forget();
     if (role !== "leader" || this.#machine.isSplitting) return;
     if (leaderReady) this.#seriesExpiry.tick();
-    if (leaderReady) this.#tracking.upgradeTask.tick();
+    if (leaderReady) this.#tracking.startTask.tick();
     this.#files.tick();
     this.#feeds.tick();
     this.#splitProposer.tick();

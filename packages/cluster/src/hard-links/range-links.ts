@@ -16,6 +16,8 @@ export interface RangeRequest {
   readonly end: FeedPosition;
   /** The name of the reader's subdirectory. */
   readonly copy: string;
+  /** See `ReplicaStorage.exportRange`. */
+  readonly hasEarlierDeletions?: boolean;
   /** A file of the previous links that the reader found damaged. */
   readonly damaged?: string;
 }
@@ -146,7 +148,7 @@ export class RangeLinks {
     }
     await this.#pinned.remove(directory);
     const { epoch } = storage;
-    await storage.exportRange(feed, end, directory);
+    await storage.exportRange(feed, end, directory, request.hasEarlierDeletions);
     try {
       await linkTrash(disk, await this.#trashFor(feed, storage, this.#options.disks.directoryOf(group)), directory);
     } catch (error) {

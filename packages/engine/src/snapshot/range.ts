@@ -17,6 +17,7 @@ export async function exportRange(
   feedNow: () => Feed | undefined,
   end: FeedPosition,
   directory: string,
+  hasEarlierDeletions: boolean,
 ): Promise<void> {
   const { group, checkpoint } = source;
   // The callback runs under the checkpoint lock. Once the feed has advanced, the range's deletions may be gone.
@@ -32,12 +33,12 @@ export async function exportRange(
         "NO_CHECKPOINT",
         `group ${group}: this replica has not flushed up to entry ${end.index} yet`,
       );
-    return selectRange(files, feed, end.index);
+    return selectRange(files, feed, end.index, hasEarlierDeletions);
   });
 }
 
 /** Selects a range's files, the records needed to read them, its new and altered series, and its deletions. */
-function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: number) {
+function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: number, hasEarlierDeletions: boolean) {
   const first = done?.index ?? 0;
   const isWithin = (index: number) => index > first && index <= last;
   const files = all.filter(({ record }) => isWithin(record.order));
@@ -58,8 +59,8 @@ function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: nu
       case KeyTag.file:
         return isWithin(decodeFile(number(0), value).order);
       case KeyTag.keptDeletion:
-        // A first range has the rows as of its end. Earlier deletions are retained for other readers.
-        return done !== undefined && isWithin(number(0));
+        // A first range has the rows as of its end. Earlier deletions concern only rows from another feed.
+        return (done !== undefined || hasEarlierDeletions) && isWithin(number(0));
       default:
         return false;
     }

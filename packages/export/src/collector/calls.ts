@@ -6,9 +6,14 @@ import { type CollectorCall, decodeMessage, type NextCall, OperateRequest, type 
 type Fields = Readonly<Record<string, unknown>>;
 
 const isNumber = (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0;
-const isRun = (run: unknown) => Array.isArray(run) && run.length === 2 && run.every(isNumber);
-const isTable = (has: unknown) =>
-  Array.isArray(has) && typeof has[0] === "string" && Array.isArray(has[1]) && has[1].every(isRun);
+const isRun = (run: unknown, length: number) => Array.isArray(run) && run.length === length && run.every(isNumber);
+const isTable = (table: unknown, runLength: number) =>
+  Array.isArray(table) &&
+  typeof table[0] === "string" &&
+  Array.isArray(table[1]) &&
+  table[1].every((run) => isRun(run, runLength));
+const areTables = (tables: unknown, runLength: number) =>
+  Array.isArray(tables) && tables.every((table) => isTable(table, runLength));
 
 function read<Call extends CollectorCall>(bytes: Uint8Array, isFine: (fields: Fields) => boolean): Call {
   const { json } = decodeMessage(OperateRequest, bytes, "collector request");
@@ -29,8 +34,8 @@ export function readNextCall(bytes: Uint8Array): NextCall {
 export function readRowsCall(bytes: Uint8Array): RowsCall {
   const call = read<RowsCall>(
     bytes,
-    ({ epoch, fromSlot, maxBytes, has, encoderVersion = 0 }) =>
-      [epoch, fromSlot, maxBytes, encoderVersion].every(isNumber) && Array.isArray(has) && has.every(isTable),
+    ({ epoch, fromSlot, maxBytes, has, earlier = [], encoderVersion = 0 }) =>
+      [epoch, fromSlot, maxBytes, encoderVersion].every(isNumber) && areTables(has, 2) && areTables(earlier, 3),
   );
   if (call.takesOverlaps === true) return call;
   throw new RingtideError(

@@ -1,6 +1,6 @@
 import { findPrefix, PathPattern, slotOf, splitPath } from "@ringtide/common";
 import { type ImportItem, ownsSlot, type RangeReader, selectionOf } from "@ringtide/engine";
-import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
+import type { CopySource, ExportTask, ReachedIndex, RowsCall } from "@ringtide/proto";
 import { blockBatch, blockOf, commonEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
 import { seriesTableOf } from "../series-table.ts";
@@ -64,20 +64,53 @@ export async function* slotBatchOf(
     yield entry;
     entries++;
   }
-  // The table of a dropped storage group still receives the deletions from before the drop.
-  const tables = new Set([...has.keys(), ...source.storageGroups]);
-  const deletions = reader.visibleDeletions(!task.isArchive);
-  if (!call.isFirst)
-    for await (const { device, measurements: all, from, to } of deletions) {
-      if (!isWithin(device) || !selection.takes(device)) continue;
-      const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
-      for (const table of pathsOf(device)) {
-        if (measurements.length === 0 || !tables.has(table) || !lacks(table, device)) continue;
-        yield { kind: "deletion", table, device, measurements, from, to };
-        entries++;
-      }
-    }
+  const takes = (device: string) => isWithin(device) && selection.takes(device);
+  for await (const entry of deletionEntries(reader, { call, task, source, pattern, takes })) {
+    if (!lacks(entry.table, entry.device)) continue;
+    yield entry;
+    entries++;
+  }
   yield endOf(reader, untilSlot, untilSlot === slotStrategy.slotCount, entries);
+}
+
+interface DeletionScope {
+  readonly call: RowsCall;
+  readonly task: ExportTask;
+  readonly source: CopySource;
+  readonly pattern: PathPattern;
+  readonly takes: (device: string) => boolean;
+}
+
+/**
+ * Yields the deletions of a range. In a first range, a table gets those since its last position on an earlier feed. An
+ * older one must not be repeated: its rows may have been written again, and have expired since.
+ */
+async function* deletionEntries(
+  reader: RangeReader,
+  { call, task, source, pattern, takes }: DeletionScope,
+): AsyncGenerator<Extract<Entry, { kind: "deletion" }>> {
+  const earlier = new Map(call.earlier);
+  if (call.isFirst && earlier.size === 0) return;
+  // The table of a dropped storage group still receives the deletions from before the drop.
+  const tables = new Set([...call.has.map(([table]) => table), ...source.storageGroups]);
+  // A deletion without spans would also remove the expired rows that a full comparison must keep.
+  const deletions = reader.visibleDeletions(!task.isArchive && !call.isFirst);
+  for await (const { index, device, measurements: all, from, to } of deletions) {
+    if (!takes(device)) continue;
+    const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
+    for (const table of pathsOf(device)) {
+      if (measurements.length === 0 || !tables.has(table)) continue;
+      if (call.isFirst && index <= reachedIndex(earlier.get(table) ?? [], slotOf(device, source.slotStrategy)))
+        continue;
+      yield { kind: "deletion", table, device, measurements, from, to };
+    }
+  }
+}
+
+/** Returns the newest index that a table has reached in a slot. Without one, it has no rows that a deletion could hit. */
+function reachedIndex(reached: readonly ReachedIndex[], slot: number): number {
+  const indexes = reached.flatMap(([from, to, index]) => (from <= slot && slot < to ? [index] : []));
+  return indexes.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...indexes);
 }
 
 function endOf(reader: RangeReader, untilSlot: number, isLast: boolean, entries: number): Entry {

@@ -28,11 +28,18 @@ export function rowCounterOf(feed: number, group: number): string {
   return `ringtide:${feed}:rows:${group}`;
 }
 
-/** Returns every position that a table has recorded for these slots. Where ranges overlap, the later one applies. */
-export function reachedIn(transactions: ReadonlyMap<string, number>, feed: number, slots: Slots): readonly Reached[] {
+/**
+ * Returns every position that a table has recorded for these slots, over the chosen feeds. Where ranges overlap, the later
+ * one applies.
+ */
+export function reachedIn(
+  transactions: ReadonlyMap<string, number>,
+  takesFeed: (feed: number) => boolean,
+  slots: Slots,
+): readonly Reached[] {
   return Array.from(transactions).flatMap(([appId, index]) => {
-    const [, of, first, last] = NAME.exec(appId) ?? [];
-    if (Number(of) !== feed) return [];
+    const [, feed, first, last] = NAME.exec(appId) ?? [];
+    if (feed === undefined || !takesFeed(Number(feed))) return [];
     const feedPosition = { index, name: transactions.get(`${appId}:name`) ?? 0 };
     return slotsWithin(slots, Number(first), Number(last) + 1).map(([from, to]) => ({ from, to, feedPosition }));
   });

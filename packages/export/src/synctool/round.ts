@@ -146,10 +146,11 @@ export class Round {
   ): Promise<void> {
     const { tables, settings, signal } = this.#parts;
     const batch = this.#batch;
+    const earlier = range.isFirst ? tables.earlier(slots) : [];
     for (let fromSlot = 0, isLast = false; !isLast; ) {
       const maxBytes = settings.commitBytes - batch.sizeBytes;
       const entries = calls.slotBatch(
-        { ...range, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
+        { ...range, earlier, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
         signal,
       );
       const slotBatch = await batch.take(entries, { group, slots, fromSlot, feedPosition: range.end });

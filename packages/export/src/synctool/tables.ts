@@ -201,6 +201,15 @@ export class Tables {
     ]);
   }
 
+  /** Returns, per table, how far these slots have come over earlier feeds. */
+  earlier(slots: Slots): NonNullable<RowsCall["earlier"]> {
+    return this.#existing().flatMap(([name, { transactions }]) => {
+      const reached = reachedIn(transactions, (feed) => feed !== this.#options.task.feed, slots);
+      if (reached.length === 0 || isSeriesTable(name)) return [];
+      return [[name, reached.map(({ from, to, feedPosition }) => [from, to, feedPosition.index] as const)] as const];
+    });
+  }
+
   /** Returns the versions of the tables that have data from these slots. */
   versions(slots: Slots): Versions {
     const concerned = this.#existing().filter(([, table]) => this.#reached(table, slots).length > 0);
@@ -212,7 +221,7 @@ export class Tables {
   }
 
   #reached({ transactions }: TableExport, slots: Slots): readonly Reached[] {
-    return reachedIn(transactions, this.#options.task.feed, slots);
+    return reachedIn(transactions, (feed) => feed === this.#options.task.feed, slots);
   }
 }
 

@@ -28,7 +28,7 @@ const STARTS: Readonly<Record<ExportTask["start"], readonly string[]>> = {
   new: [],
   exact: ["resuming exactly where the deleted task stopped"],
   compared: [
-    "the tables already exist: all rows are compared once, and deletions made in the meantime are not applied",
+    "the tables already exist: all rows are compared once, and the deletions that the cluster still retains are applied",
   ],
 };
 

@@ -78,7 +78,7 @@ export function remarksOf(task: TaskReport): readonly string[] {
     ...(isEmpty === true ? [`no rows have matched so far: check the path${from === undefined ? "" : " and -ts"}`] : []),
     ...(start === "compared"
       ? [
-          "the tables are older than their change feed: all rows are compared once, and deletions made in the meantime are not applied",
+          "the tables are older than their change feed: all rows are compared once, and the deletions that the cluster still retains are applied",
         ]
       : []),
     ...exportDifferences(task),

@@ -68,7 +68,7 @@ export const ARCHIVE_MUTATIONS: readonly Mutation[] = [
   {
     name: "archive-gets-whole-deletions",
     file: "packages/export/src/collector/slot-batch.ts",
-    pattern: "reader.visibleDeletions(!task.isArchive)",
+    pattern: "reader.visibleDeletions(!task.isArchive && !call.isFirst)",
     replacement: "reader.deletions()",
     what: "DELETE FROM removes expired rows from an archive",
   },
