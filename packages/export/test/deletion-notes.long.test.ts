@@ -111,3 +111,35 @@ it("refuses a deletion of rows in a damaged file until its repair, unless the ex
   await cluster.run(30_000);
   expect(await table("root.a")).toEqual(["root.a.dropped 1000 s=1"]);
 });
+
+it("keeps a deletion undoable if only some groups refuse it", async () => {
+  const { sql, session, during, create } = await exporting({
+    nodes: 3,
+    starts: false,
+    flags: { raft_log_buffer_size: "65536" },
+  });
+  // Each of these 420 series has nine spans of its own, which take 160 bytes of the deletion's log entry.
+  for (let first = 0; first < 420; first += 10) {
+    const names = Array.from({ length: 10 }, (_, at) => `s${first + at}`);
+    const rows = names.flatMap((_, own) =>
+      Array.from({ length: 9 }, (_, day) => [
+        day * 86_400_000 + first + own,
+        ...names.map((_, at) => (at === own ? 1 : "NULL")),
+      ]),
+    );
+    await sql(`INSERT INTO root.a.wide(time, ${names}) VALUES ${rows.map((row) => `(${row})`)}`);
+  }
+  await sql(...Array.from({ length: 12 }, (_, at) => insert(`root.a.small.d${at}`, 1, 1)));
+  await create();
+  const smallRows = async () =>
+    (await during(session.execute("SELECT s FROM root.a.small.* ALIGN BY DEVICE").then((rows) => rows.toArray())))
+      .length;
+  await expect(sql("DELETE FROM root.a")).rejects.toMatchObject({
+    code: "OUTCOME_UNKNOWN",
+    message: expect.stringMatching(/would keep some rows.*listed as deletion 1/),
+  });
+  expect(await smallRows()).toBeLessThan(12);
+  // The group that refused has no trash of it.
+  await expect(sql("UNDO DELETION 1")).rejects.toMatchObject({ code: "UNDO_INCOMPLETE" });
+  expect(await smallRows()).toBe(12);
+});

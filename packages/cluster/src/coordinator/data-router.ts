@@ -230,8 +230,8 @@ export class DataRouter {
         const again = (retry: RequestId | undefined) => send(metaState.table.heirsOf(group, table), retry);
         return this.#write({ group, request: as, encode, isOnce: false, aliasesCount, table, deadline, again });
       });
-      // The chosen series may be too many for one group only. The deletion must then stay undoable.
-      return sumOf(writes, { reportsAnyPart: what.filter !== undefined || "times" in what });
+      // A deletion may be too large for one group only. It must then stay undoable.
+      return sumOf(writes, { reportsAnyPart: true });
     };
     const all = metaState.table.groups.map(({ group }) => group);
     return { affected: await send(all, request), redirect: undefined };
