@@ -59,6 +59,8 @@ export interface Horizon {
   readonly time: bigint;
   /** Set if `path` is the first level below `root`, and stands for removed devices anywhere below it. */
   readonly isDatabase?: true;
+  /** Set if the removed rows may have had other tags than `path` says. */
+  readonly hidesPathTags?: true;
 }
 
 export interface SpansRequest {

@@ -47,6 +47,7 @@ export {
 } from "./note.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export { Margin } from "./operators/meters/margin.ts";
+export { tagsOf } from "./operators/series-tags.ts";
 export { type PartitionedBatch, partitioned } from "./partitions.ts";
 export { withCalculatedBounds } from "./plan/calculated-bounds.ts";
 export { clockWindowAt } from "./plan/clock.ts";

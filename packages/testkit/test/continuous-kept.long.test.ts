@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
-import { EPOCH_MS } from "../src/index.ts";
+import { EPOCH_MS, SimCluster } from "../src/index.ts";
 import { create, running, summing } from "./support/continuous.ts";
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
@@ -189,9 +189,19 @@ describe.each(["SQL", "InfluxQL"])("a query of tag sets in %s", (language) => {
     expect(await at.doctor()).toEqual([expect.stringContaining("were not recomputed")]);
   });
 
-  it("keeps the results of the set to which a stored tag has moved the device", async () => {
-    const at = await start("ALTER DEVICE root.raw.m.host:a.site:1 UPSERT TAGS(site = '2')");
-    await at.sql(`DELETE FROM root.raw.m.host:a.site:1.v WHERE time < ${EPOCH_MS + 25_000}`);
+  const MOVED = "root.raw.m.host:a.site:1";
+  const TRIM = `DELETE FROM ${MOVED}.v WHERE time < ${EPOCH_MS + 25_000}`;
+  const DROP = `DELETE TIMESERIES ${MOVED}.v`;
+
+  it.each([
+    ["a trim", [TRIM]],
+    ["a trim and another tag", [TRIM, `ALTER DEVICE ${MOVED} UPSERT TAGS(site = '3')`]],
+    ["its removal", [DROP]],
+    ["its return without the tag", [DROP, `INSERT INTO ${MOVED}(time, v) VALUES (now(), 1)`]],
+  ])("keeps the results of the set to which a stored tag has moved a device, after %s", async (_, statements) => {
+    const at = await start(`ALTER DEVICE ${MOVED} UPSERT TAGS(site = '2')`);
+    await at.sql(...statements, "FLUSH");
+    await at.switchOff(1000);
     await at.fill("root.raw.m.host:c.site:2", EPOCH_MS + 1000, 1);
     await at.cluster.run(REPAIR_MS);
     expect(await at.sums(2)).toEqual([10, 10, 10]);
@@ -210,6 +220,42 @@ describe.each(["SQL", "InfluxQL"])("a query of tag sets in %s", (language) => {
     ]);
     expect(at.cluster.node(0).node?.cluster.metaState.continuousQueries[0]?.progress.unwritten).toBeUndefined();
   });
+});
+
+it.each([6, 7])("notes the windows of a skipped target only from cluster version 7 on: version %i", async (version) => {
+  const cluster = new SimCluster({ seed: 1, nodes: 1, flags: { default_replica_num: "1" } });
+  cluster.node(0).startsPreviousRelease = version === 6;
+  await cluster.form();
+  await cluster.run(2000);
+  const { session } = await cluster.runFor(cluster.connect(), REPAIR_MS);
+  const execute = (sql: string) => cluster.runFor(session.execute(sql), REPAIR_MS);
+  const values = async (name: string) => {
+    const rows = await cluster.runFor((await execute(`SELECT ${name} FROM root.q.d`)).toArray(), REPAIR_MS);
+    return rows.map((row) => row.values.join()).join();
+  };
+  await execute("CREATE TIMESERIES root.q.raw.s DOUBLE");
+  await execute("CREATE TIMESERIES root.q.d.n BOOLEAN");
+  await execute(create("q", "SELECT sum(s), max(s) INTO root.q.d(s, n) FROM root.q.raw GROUP BY (1s)"));
+  await execute("INSERT INTO root.q.raw(time, s) VALUES (now() + 2s, 7)");
+  await cluster.run(REPAIR_MS);
+  const state = cluster.node(0).node?.cluster.metaState;
+  const isNoted = state?.continuousQueries[0]?.progress.unwritten !== undefined;
+  expect([state?.clusterVersion, await values("s"), isNoted]).toEqual([version, "7", version === 7]);
+  await execute("DELETE TIMESERIES root.q.d.n");
+  await cluster.run(REPAIR_MS);
+  expect(await values("*")).toBe(version === 7 ? "7,7" : "7");
+});
+
+it("keeps the results of a site whose removed device had its own tag with the same key", async () => {
+  const at = await running();
+  for (const device of ["host:a.site:x", "host:b"]) await at.fill(`root.site:1.raw.m.${device}`, EPOCH_MS, 15, 2000);
+  const select = "SELECT sum(v) INTO root.q.d(v) FROM root.site:1.raw.m.** GROUP BY time(10s) ALIGN BY TAGS(site)";
+  await at.sql(create("q", select));
+  await at.runUntil(EPOCH_MS + 45_000);
+  await at.sql("DELETE TIMESERIES root.site:1.raw.m.host:a.site:x.v");
+  await at.fill("root.site:1.raw.m.host:b", EPOCH_MS + 1000, 1);
+  await at.cluster.run(REPAIR_MS);
+  expect(await at.rows("SELECT sum(v) FROM root.q.d.site:1")).toEqual(["30"]);
 });
 
 it.each([1, 2, 3])("a trim just after a repair's read %i of the horizons changes no result", async (read) => {

@@ -38,7 +38,7 @@ export interface HorizonsPageRequest {
 }
 
 export interface HorizonsPage {
-  readonly horizons: readonly (readonly [path: string, time: string, isDatabase: boolean])[];
+  readonly horizons: readonly (readonly [path: string, time: string, isDatabase: boolean, hidesPathTags: boolean])[];
   readonly isLast: boolean;
 }
 
@@ -91,11 +91,11 @@ export async function horizonsPage(changes: ReplicaChanges, request: HorizonsPag
   const all = await changes.horizons(patterns, request.after === undefined ? undefined : BigInt(request.after));
   const horizons: HorizonsPage["horizons"][number][] = [];
   let characters = 0;
-  for (const { path, time, isDatabase } of all) {
+  for (const { path, time, isDatabase, hidesPathTags } of all) {
     if (path <= request.afterPath) continue;
     // A device may have the path of its database.
     if (characters > PAGE_CHARACTERS && path !== horizons.at(-1)?.[0]) return { horizons, isLast: false };
-    horizons.push([path, String(time), isDatabase === true]);
+    horizons.push([path, String(time), isDatabase === true, hidesPathTags === true]);
     characters += path.length + TIME_CHARACTERS;
   }
   return { horizons, isLast: true };

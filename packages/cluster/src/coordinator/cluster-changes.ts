@@ -114,8 +114,13 @@ export class ClusterChanges {
       const horizons: Horizon[] = [];
       for (let isLast = false; !isLast; ) {
         const page = await this.#horizons(group, { ...asked, afterPath: horizons.at(-1)?.path ?? "" }, how);
-        for (const [path, time, isDatabase] of page.horizons)
-          horizons.push({ path, time: BigInt(time), ...(isDatabase && { isDatabase }) });
+        for (const [path, time, isDatabase, hidesPathTags] of page.horizons)
+          horizons.push({
+            path,
+            time: BigInt(time),
+            ...(isDatabase && { isDatabase }),
+            ...(hidesPathTags && { hidesPathTags }),
+          });
         isLast = page.isLast;
       }
       return horizons;

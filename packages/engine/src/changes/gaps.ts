@@ -20,9 +20,10 @@ export async function findHorizons(
   pacer: Pacer,
 ): Promise<readonly Horizon[]> {
   const horizons: Horizon[] = [];
-  const visit = ({ path, subject }: HorizonRecord, edges: readonly Edge[]): void => {
+  const visit = ({ path, subject, hidesPathTags }: HorizonRecord, edges: readonly Edge[]): void => {
     const time = edges.map((edge) => edge.time).reduce(later);
-    horizons.push(subject === "database" ? { path, time, isDatabase: true } : { path, time });
+    if (subject === "database") horizons.push({ path, time, isDatabase: true });
+    else horizons.push({ path, time, ...(hidesPathTags && { hidesPathTags }) });
   };
   await forEachHorizon(state, patterns, ({ time }) => time > after, visit, pacer);
   return horizons.sort((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)));

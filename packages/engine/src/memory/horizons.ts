@@ -10,7 +10,7 @@ const MAX_NAME_CHARACTERS = 4096;
 
 const NO_EDGES: readonly Edge[] = [];
 
-type Subject = Pick<Device, "id" | "path">;
+type Subject = Pick<Device, "id" | "path" | "hidesPathTags">;
 
 /**
  * The times before which the rows of each device may have been removed for their age, or with their series. They depend
@@ -78,7 +78,8 @@ export class Horizons {
     for (const device of affected) this.#leaveToDatabase(device, edgeOf(device));
   }
 
-  #update({ id, path }: Subject, subject: HorizonRecord["subject"], edge: Edge | undefined): void {
+  #update(device: Subject, subject: HorizonRecord["subject"], edge: Edge | undefined): void {
+    const { id, path } = device;
     const known = this.#devices.get(path);
     const before = known?.edges ?? NO_EDGES;
     let earlierVersion = known?.earlierVersion ?? 0;
@@ -86,7 +87,9 @@ export class Horizons {
       this.#changed.set(sortKeyOf(known), undefined);
       earlierVersion = Math.max(...before.map(({ version }) => version));
     }
-    this.#put({ id, subject, path, earlierVersion, edges: edge === undefined ? before : this.#raised(before, edge) });
+    const edges = edge === undefined ? before : this.#raised(before, edge);
+    const hidesPathTags = known?.hidesPathTags === true || device.hidesPathTags;
+    this.#put({ id, subject, path, earlierVersion, hidesPathTags, edges });
   }
 
   #leaveToDatabase({ id, path: device }: Subject, edge: Edge | undefined): void {
@@ -100,7 +103,14 @@ export class Horizons {
     for (const one of own?.edges ?? NO_EDGES) all = higherOf(all, one, undefined);
     if (edge !== undefined) all = higherOf(all, edge, undefined);
     if (all !== undefined && all !== known?.edges[0])
-      this.#put({ id: known?.id ?? id, subject: "database", path, earlierVersion: 0, edges: [all] });
+      this.#put({
+        id: known?.id ?? id,
+        subject: "database",
+        path,
+        earlierVersion: 0,
+        hidesPathTags: false,
+        edges: [all],
+      });
   }
 
   #raised(before: readonly Edge[], by: Edge): readonly Edge[] {

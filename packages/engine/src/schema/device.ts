@@ -1,3 +1,4 @@
+import { nodesOf, tagOfNode } from "@ringtide/common";
 import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import type { DeviceEntry } from "../series.ts";
@@ -101,6 +102,14 @@ export class Device implements DeviceFacts, DeviceEntry {
   /** True if a series has an alias, tags, attributes or settings. */
   get hasProperties(): boolean {
     return this.#properties !== undefined;
+  }
+
+  /** True if a series stores another value for a tag in the device's path. */
+  get hidesPathTags(): boolean {
+    const list = this.#properties?.list;
+    if (list === undefined) return false;
+    const ofPath = nodesOf(this.path).flatMap((node) => [tagOfNode(node)].filter((tag) => tag !== undefined));
+    return ofPath.some(([key, value]) => list.some((series) => (series?.tags?.get(key) ?? value) !== value));
   }
 
   /** The tags and attributes of the device. In a sync target the copies can differ, and the oldest series decides. */

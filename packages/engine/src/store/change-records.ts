@@ -57,6 +57,8 @@ export interface HorizonRecord {
   readonly edges: readonly Edge[];
   /** The newest version of the rows that were removed from earlier devices with this path, or 0. */
   readonly earlierVersion: number;
+  /** True if a stored tag has hidden one in the path at any of the removals. */
+  readonly hidesPathTags: boolean;
 }
 
 /** The numbers of a record's key. */
@@ -74,9 +76,9 @@ export interface HistoryChanges {
   readonly horizons: readonly (readonly [HorizonKey, HorizonRecord | undefined])[];
 }
 
-export function encodeHorizon({ subject, path, edges, earlierVersion }: HorizonRecord): Uint8Array {
+export function encodeHorizon({ subject, path, edges, earlierVersion, hidesPathTags }: HorizonRecord): Uint8Array {
   const writer = new ByteWriter(64 + path.length).u8(VERSION).u8(SUBJECTS.indexOf(subject));
-  writer.text(path).u53(earlierVersion).u8(edges.length);
+  writer.text(path).u53(earlierVersion).u8(Number(hidesPathTags)).u8(edges.length);
   for (const { time, version, expiredVersion, measurements = [] } of edges) {
     writer.i64(time).u53(version).u53(expiredVersion).u32(measurements.length);
     for (const name of measurements) writer.text(name);
@@ -89,9 +91,10 @@ export function decodeHorizon(id: number, bytes: Uint8Array): HorizonRecord {
   const subject = SUBJECTS[reader.u8()] ?? reader.fail("unknown subject");
   const path = reader.text();
   const earlierVersion = reader.u53();
+  const hidesPathTags = reader.u8() === 1;
   const edges = Array.from({ length: reader.u8() }, () => readEdge(reader));
   reader.end();
-  return { id, subject, path, edges, earlierVersion };
+  return { id, subject, path, edges, earlierVersion, hidesPathTags };
 }
 
 function readEdge(reader: ByteReader): Edge {

@@ -10,6 +10,7 @@ import {
   supports,
   ticksOf,
 } from "@ringtide/common";
+import type { Horizon } from "@ringtide/engine";
 import { earlier, firstKeysOf, later, type SourcedColumn } from "@ringtide/query";
 import {
   type Call,
@@ -31,8 +32,8 @@ import { expiredBefore, shortestTtl } from "./source-ttl.ts";
 export interface Horizons {
   /** The latest horizon of any source, including removed devices. */
   readonly highest: bigint | undefined;
-  /** The devices and databases that have one. Undefined if the horizons come from TTLs. */
-  readonly listed: readonly (readonly [path: string, horizon: bigint])[] | undefined;
+  /** Undefined if the horizons come from TTLs. */
+  readonly listed: readonly Horizon[] | undefined;
   of(device: string): bigint | undefined;
   /** Call it after reading rows, and before storing their results. Throws if a horizon has moved meanwhile. */
   confirm(): Promise<void>;
@@ -54,24 +55,25 @@ export function patternsOfDevices(reads: readonly Pattern[]): readonly PathPatte
   return Array.from(texts, (text) => new PathPattern(text));
 }
 
-/** With `concerns`, only the horizons of the paths that pass it count. */
+/** With `concerns`, only the horizons that pass it count. */
 export async function readHorizons(
   options: SessionServiceOptions,
   reads: readonly Pattern[],
   signal: AbortSignal,
-  concerns: (path: string) => boolean = () => true,
+  concerns: (horizon: Horizon) => boolean = () => true,
 ): Promise<Horizons> {
   const { cluster, clock, queryTimeoutMs } = options;
   if (!supports(cluster.metaState, "repairedQueries")) return horizonsOfTtls(options, reads);
   const patterns = patternsOfDevices(reads);
   const read = async () => {
     const all = await cluster.changes.horizons(patterns, { deadline: new Deadline(clock, queryTimeoutMs), signal });
-    return all.filter(({ path }) => concerns(path));
+    return all.filter(concerns);
   };
   const ofDevices = new Map<string, bigint>();
   const ofDatabases = new Map<string, bigint>();
   let highest: bigint | undefined;
-  for (const { path, time, isDatabase } of await read()) {
+  const listed = await read();
+  for (const { path, time, isDatabase } of listed) {
     const horizons = isDatabase ? ofDatabases : ofDevices;
     horizons.set(path, later(time, horizons.get(path) ?? time));
     highest = later(time, highest ?? time);
@@ -84,7 +86,6 @@ export async function readHorizons(
     for (const { path, time, isDatabase } of await read())
       if (time > ((isDatabase ? ofDatabases : ofDevices).get(path) ?? time - 1n)) throw horizonsMoved();
   };
-  const listed = [...ofDevices, ...ofDatabases];
   return { highest, listed, of, confirm };
 }
 

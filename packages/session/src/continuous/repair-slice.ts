@@ -87,7 +87,7 @@ export async function repairSlice(
 function horizonsOf(options: SessionServiceOptions, { assignment, definition, units, keys }: Slice): Promise<Horizons> {
   if (units !== undefined && keys !== undefined) {
     const members = new SetMembers(keys, units);
-    return readHorizons(options, definition.reads, assignment.over.signal, (path) => members.has(path));
+    return readHorizons(options, definition.reads, assignment.over.signal, (horizon) => members.has(horizon));
   }
   const isByDevice = definition.division === "device" && !hasKeyedTargets(definition.statement.body.select);
   const reads = isByDevice && units !== undefined ? seriesOfUnits(units) : definition.reads;

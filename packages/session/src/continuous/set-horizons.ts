@@ -1,13 +1,14 @@
 /*
  * A horizon concerns the tag sets that its device may have been part of. Of a removed device, only the tags in its path are
- * known, so it counts for all sets that do not contradict those.
+ * known, so it counts for all sets that do not contradict those. If a stored tag has hidden one, it counts for all sets.
  */
 
-import { splitPath, tagOfNode } from "@ringtide/common";
+import type { Horizon } from "@ringtide/engine";
+import { tagsOf } from "@ringtide/query";
 import { type Horizons, laterOf } from "./horizons.ts";
 import type { Unit } from "./units.ts";
 
-/** Finds the units that a path may belong to. */
+/** Finds the units that a horizon concerns. */
 export class SetMembers {
   readonly #keys: readonly string[];
   readonly #units: readonly Unit[];
@@ -23,8 +24,8 @@ export class SetMembers {
       for (const device of unit.devices) this.#byDevice.set(device, [...(this.#byDevice.get(device) ?? []), unit]);
   }
 
-  has(path: string): boolean {
-    return this.#byDevice.has(path) || this.#withTagsOf(path).length > 0;
+  has(horizon: Horizon): boolean {
+    return this.#byDevice.has(horizon.path) || this.#withTagsOf(horizon).length > 0;
   }
 
   /** Returns the latest horizon of each unit. */
@@ -32,17 +33,18 @@ export class SetMembers {
     if (listed === undefined) return new Map(this.#units.map((unit) => [unit, highest]));
     // Thousands of devices may match the same thousands of units.
     const ofLists = new Map<readonly Unit[], bigint | undefined>();
-    for (const [path, horizon] of listed)
-      for (const units of [this.#withTagsOf(path), this.#byDevice.get(path) ?? NO_UNITS])
-        ofLists.set(units, laterOf(ofLists.get(units), horizon));
+    for (const horizon of listed)
+      for (const units of [this.#withTagsOf(horizon), this.#byDevice.get(horizon.path) ?? NO_UNITS])
+        ofLists.set(units, laterOf(ofLists.get(units), horizon.time));
     const result = new Map<Unit, bigint | undefined>();
     for (const [units, horizon] of ofLists)
       for (const unit of units) result.set(unit, laterOf(result.get(unit), horizon));
     return result;
   }
 
-  #withTagsOf(path: string): readonly Unit[] {
-    const tags = new Map(splitPath(path).flatMap((node) => [tagOfNode(node)].filter((tag) => tag !== undefined)));
+  #withTagsOf({ path, hidesPathTags }: Horizon): readonly Unit[] {
+    if (hidesPathTags) return this.#units;
+    const tags = tagsOf({ device: path });
     const known = this.#keys.map((key) => tags.has(key));
     const textOf = (values: readonly (string | undefined)[]) => JSON.stringify(values.filter((_, at) => known[at]));
     const byValues = this.#byValues.get(known.join()) ?? Map.groupBy(this.#units, ({ values }) => textOf(values));
