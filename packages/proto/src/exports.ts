@@ -207,10 +207,10 @@ export interface NextCall extends CollectorCall {
   readonly note?: string;
 }
 
-/** The request of `Rows`, which streams a slot batch: the changes of a range in some slots, as packs. */
 /** A table has had the changes of the slots [from, to) up to this log index. */
 export type ReachedIndex = readonly [from: number, to: number, index: number];
 
+/** The request of `Rows`, which streams a slot batch: the changes of a range in some slots, as packs. */
 export interface RowsCall extends CollectorCall {
   readonly end: ChangeFeedPosition;
   readonly epoch: number;
