@@ -1,4 +1,5 @@
 import type { Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
@@ -39,11 +40,17 @@ export class RowSender {
     if ("sql" in request) return this.session.execute(request.sql);
     if ("rows" in request) return this.session.insert(request.rows.map((row) => tabletFromArrays(row)));
     if ("rawRows" in request) return this.session.insert(request.rawRows.map((row) => rawTabletFromArrays(row)));
+    return eventually("the lines are committed", () => this.#commits(database, request.lines));
+  }
+
+  /** Returns false if the node asks for the lines again, as a slow one does after 3.5 s. The library resends by itself. */
+  async #commits(database: string, lines: readonly string[]): Promise<boolean> {
     const url = `http://${this.#node.http}/write?db=${database}&precision=ms`;
-    const response = await fetch(url, { method: "POST", body: request.lines.join("\n") });
+    const response = await fetch(url, { method: "POST", body: lines.join("\n") });
     const text = await response.text();
+    if (response.status === 503 && text.includes("WRITE_TIMEOUT")) return false;
     if (response.status !== 204) throw new Error(`${response.status} ${text}`);
-    return undefined;
+    return true;
   }
 }
 
