@@ -128,7 +128,7 @@ async function failedQuery(
 ): Promise<ConsoleTasks["continuousQueries"][number] | undefined> {
   for (const sql of [
     `INSERT INTO root.${name}.d(time, v) VALUES (now(), 1)`,
-    `CREATE CQ ${name} BEGIN SELECT avg(locf(v)) INTO root.${name}.mean(v) FROM root.${name}.d GROUP BY time(1s) END`,
+    `CREATE CQ ${name} BEGIN SELECT avg(v) INTO root.${name}.mean(v) FROM root.${name}.d GROUP BY time(1s) END`,
     `DELETE TIMESERIES root.${name}.d.v`,
     `INSERT INTO root.${name}.d(time, v) VALUES (now(), 'a text')`,
   ])
