@@ -43,11 +43,13 @@ export class TableLinks {
     const change = await ifPossible(this.#readChange());
     if (change === undefined) return undefined;
     const { live, linked } = change;
-    for (const number of live.difference(linked)) {
+    for (const number of live) {
+      if (linked.has(number)) continue;
       const table = join(this.#directory, fileNameOf(number, "ldb"));
       await ifPossible(guarded("link", table, () => link(table, this.#pathOf(number))));
     }
-    for (const number of linked.difference(live)) {
+    for (const number of linked) {
+      if (live.has(number)) continue;
       const error = await checkTableFile(this.#pathOf(number)).catch(asResult);
       if (error === undefined) await this.#remove(number);
       else if (hasCode(error, "DISK_CORRUPT")) return error;
