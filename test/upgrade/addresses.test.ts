@@ -70,7 +70,9 @@ it("nodes that force-quorum of 0.5.0 has fenced stay out after their upgrade", a
   three.startWith({});
   two.startWith({});
   await two.prints(WAITING);
-  await one.startAs("today");
+  // At version 7, the survivor closes its ports to former members, which can then no longer learn of the fence.
+  one.startWith({ settings: { hold_upgrade_at: "0.6.0" } });
+  await one.prints(READY);
   for (const node of [two, three]) expect(await node.ended).toMatchObject({ code: EXIT_FENCED });
   expect(two.output).not.toContain(READY);
 });
