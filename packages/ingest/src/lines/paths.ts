@@ -1,4 +1,4 @@
-import { ByteCache, MAX_PATH_LENGTH, plainNode, tagNode } from "@ringtide/common";
+import { MAX_PATH_LENGTH, plainNode, tagNode } from "@ringtide/common";
 import { pathTooLong, type Reason } from "../rows/device-values.ts";
 
 /* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
@@ -14,10 +14,6 @@ export function malformed(message: string): Reason {
   return { code: "REQUEST_INVALID", message };
 }
 
-/** Recent tags by their text. Most tags of a device that is not in the name cache are those of other devices too. */
-const RECENT_TAGS = new ByteCache<Tag>(512 * 1024);
-const TAG_BYTES = 160;
-
 /** Returns the device for a series key such as `cpu,host=web1`. A backslash escapes only the delimiters. */
 export function deviceOf(database: string, key: string): string | Reason {
   // Most keys have no backslash, and need no regular expression.
@@ -27,35 +23,24 @@ export function deviceOf(database: string, key: string): string | Reason {
   if (measurement === "") return malformed("missing measurement");
   const tags: Tag[] = [];
   for (const pair of pairs) {
-    const known = RECENT_TAGS.get(pair);
-    const tag = known ?? tagOf(pair);
-    if ("code" in tag) return tag;
-    // A part of a string may keep all of it in memory.
-    if (known === undefined) RECENT_TAGS.put(pair, tag, TAG_BYTES + 2 * (pair.length + key.length));
-    tags.push(tag);
+    const equals = hasEscapes ? pair.search(/(?<!\\)=/) : pair.indexOf("=");
+    if (pair === "" || equals === 0) return malformed("missing tag key");
+    const value = pair.slice(equals + 1);
+    if (equals < 0 || value === "") return malformed("missing tag value");
+    if (value.includes("=") && /[^\\]=/.test(value))
+      return malformed("invalid tag format: write = in a tag value as \\=");
+    tags.push({ name: unescapedTag(pair.slice(0, equals)), value: unescapedTag(value) });
   }
   if (sortTags(tags) !== undefined) return malformed("duplicate tags");
   if (tags.some(({ name }) => name === "time")) return malformed('invalid tag key: a tag cannot be called "time"');
   return taggedDevice(database, hasEscapes ? measurement.replaceAll(/\\([, ])/g, "$1") : measurement, tags);
 }
 
-function tagOf(pair: string): Tag | Reason {
-  const equals = pair.includes("\\") ? pair.search(/(?<!\\)=/) : pair.indexOf("=");
-  if (pair === "" || equals === 0) return malformed("missing tag key");
-  const escaped = pair.slice(equals + 1);
-  if (equals < 0 || escaped === "") return malformed("missing tag value");
-  if (escaped.includes("=") && /[^\\]=/.test(escaped))
-    return malformed("invalid tag format: write = in a tag value as \\=");
-  const name = unescapedTag(pair.slice(0, equals));
-  const value = unescapedTag(escaped);
-  return { name, value, node: tagNode(name, value) };
-}
-
 /** Puts tags into the order that they have in a path. Returns one whose name is repeated, if there is any. */
 export function sortTags(tags: Tag[]): Tag | undefined {
   // Most senders have sorted them.
   if (tags.every(({ name }, i) => i === 0 || (tags[i - 1] as Tag).name < name)) return undefined;
-  tags.sort((a, b) => (a.name < b.name ? -1 : a.name === b.name ? 0 : 1));
+  tags.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
   return tags.find(({ name }, i) => i > 0 && name === tags[i - 1]?.name);
 }
 
