@@ -222,6 +222,25 @@ describe.each(["SQL", "InfluxQL"])("a query of tag sets in %s", (language) => {
   });
 });
 
+it("writes the windows of a skipped target while another target is still skipped", async () => {
+  const at = await running();
+  await at.sql("CREATE TIMESERIES root.q.early.v BOOLEAN", "CREATE TIMESERIES root.q.late.v BOOLEAN");
+  await at.fill("root.raw.early", EPOCH_MS + 10_000, 1);
+  await at.fill("root.raw.late", EPOCH_MS + 3 * HOUR, 2);
+  await at.fill("root.raw.always", EPOCH_MS + 10_000, 4 * 60, 60_000);
+  await at.sql(create("q", "SELECT sum(v) INTO root.q.::(v) FROM root.raw.* GROUP BY (10s) ALIGN BY DEVICE"));
+  await at.switchOff(4 * HOUR);
+  await at.cluster.run(REPAIR_MS);
+  const sums = (device: string) => at.rows(`SELECT sum(v) FROM root.q.${device}`);
+  await at.sql("DELETE TIMESERIES root.q.late.v");
+  await at.cluster.run(10 * REPAIR_MS);
+  expect(await sums("late")).toEqual(["2"]);
+  await at.sql("DELETE TIMESERIES root.q.early.v");
+  await at.cluster.run(20 * REPAIR_MS);
+  expect([await sums("early"), await sums("always")]).toEqual([["1"], ["240"]]);
+  expect(at.cluster.node(0).node?.cluster.metaState.continuousQueries[0]?.progress.unwritten).toBeUndefined();
+});
+
 it.each([6, 7])("notes the windows of a skipped target only from cluster version 7 on: version %i", async (version) => {
   const cluster = new SimCluster({ seed: 1, nodes: 1, flags: { default_replica_num: "1" } });
   cluster.node(0).startsPreviousRelease = version === 6;

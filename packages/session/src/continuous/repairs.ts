@@ -20,6 +20,8 @@ const LONGEST_PAUSE_MS = 30_000;
 /** The pauses before skipped targets are tried again. Their cause usually needs an operator. */
 const FIRST_SKIP_PAUSE_MS = 10_000;
 const LONGEST_SKIP_PAUSE_MS = 3_600_000;
+/** A target may be skipped forever, so the pause is also this many times as long as the attempt before it. */
+const SKIP_PAUSE_FACTOR = 50;
 const KINDS = ["changes", "missed", "refresh", "skipped"] as const;
 
 /** The repairs of one continuous query on this node, during one attempt. */
@@ -45,6 +47,8 @@ export class Repairs implements PollReader, BackgroundWork {
   #pauseMs = FIRST_PAUSE_MS;
   #skippedNotBeforeMs = 0;
   #skipPauseMs = FIRST_SKIP_PAUSE_MS;
+  /** When the latest attempt at the skipped targets began, and the windows in which any have been skipped since. */
+  #attempt: { readonly startedMs: number; skipped?: RunRange } = { startedMs: 0 };
 
   constructor(options: SessionServiceOptions, parts: QueryParts, assignment: Assignment, runner: Runner) {
     this.#options = options;
@@ -146,13 +150,17 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#assignment.update({ missed: { from: String(start), to: String(end) } });
   }
 
-  /** Adds windows in which some targets could not be written. They are repeated after a pause without further skips. */
+  /** Adds windows in which some targets could not be written. They are repeated after a pause. */
   addSkipped(range: RunRange): void {
     if (!this.isActive) return;
-    const { start, end } = hullOf(this.#assignment.unwritten, range);
-    this.#tasks.delete("skipped");
-    this.#skippedNotBeforeMs = this.#options.clock.monotonicMs() + this.#skipPauseMs;
-    this.#assignment.update({ unwritten: { from: String(start), to: String(end) } });
+    const { unwritten } = this.#assignment;
+    if (unwritten === undefined) this.#skippedNotBeforeMs = this.#options.clock.monotonicMs() + FIRST_SKIP_PAUSE_MS;
+    this.#attempt.skipped = hullOf(this.#attempt.skipped, range);
+    this.#saveUnwritten(hullOf(unwritten, range));
+  }
+
+  #saveUnwritten(range: RunRange | undefined): void {
+    this.#assignment.update({ unwritten: range && { from: String(range.start), to: String(range.end) } });
   }
 
   get #dueSkipped(): RunRange | undefined {
@@ -207,9 +215,9 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#tasks.delete(kind);
     this.#tasks.set(kind, task);
     const isDone = await task.step(this.#definition);
-    if (kind === "skipped") return this.#saveSkipped(task, isDone);
     if (isDone) this.#tasks.delete(kind);
     if (kind === "changes") this.#takePending();
+    else if (kind === "skipped") this.#saveSkipped(task, isDone);
     else if (kind === "missed") this.#saveMissed(task, isDone);
     else if (isDone) this.#saveRefresh(task.order.changed);
   }
@@ -218,11 +226,17 @@ export class Repairs implements PollReader, BackgroundWork {
     const { missed, nextRefresh } = this.#assignment;
     if (kind === "missed") return missed && { ...missed, devices: undefined };
     if (kind === "changes") return this.#nextChanges();
-    const skipped = this.#dueSkipped;
-    if (kind === "skipped") return skipped && { ...skipped, devices: undefined };
+    if (kind === "skipped") return this.#nextSkipped();
     if (nextRefresh === undefined) return undefined;
     this.#refresh = { number: nextRefresh.number, isComplete: true };
     return { start: BigInt(nextRefresh.from), end: BigInt(nextRefresh.to), devices: undefined };
+  }
+
+  #nextSkipped(): ChangedRange | undefined {
+    const skipped = this.#dueSkipped;
+    if (skipped === undefined) return undefined;
+    this.#attempt = { startedMs: this.#options.clock.monotonicMs() };
+    return { ...skipped, devices: undefined };
   }
 
   #nextChanges(): ChangedRange | undefined {
@@ -246,18 +260,14 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#assignment.update({ missed });
   }
 
-  #saveSkipped(task: RepairTask, isDone: boolean): void {
-    // `addSkipped` has ended the task.
-    if (this.#tasks.get("skipped") !== task) {
-      this.#skipPauseMs = Math.min(2 * this.#skipPauseMs, LONGEST_SKIP_PAUSE_MS);
-      return;
-    }
-    if (isDone) {
-      this.#tasks.delete("skipped");
-      this.#skipPauseMs = FIRST_SKIP_PAUSE_MS;
-    }
-    const unwritten = isDone ? undefined : { from: String(task.start), to: String(task.order.changed.end) };
-    this.#assignment.update({ unwritten });
+  #saveSkipped({ start, order }: RepairTask, isDone: boolean): void {
+    const { startedMs, skipped } = this.#attempt;
+    this.#saveUnwritten(isDone ? skipped : hullOf(skipped, { start, end: order.changed.end }));
+    if (!isDone) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    const doubledMs = Math.min(2 * this.#skipPauseMs, LONGEST_SKIP_PAUSE_MS);
+    this.#skipPauseMs = skipped === undefined ? FIRST_SKIP_PAUSE_MS : doubledMs;
+    this.#skippedNotBeforeMs = nowMs + Math.max(this.#skipPauseMs, SKIP_PAUSE_FACTOR * (nowMs - startedMs));
   }
 
   #saveRefresh({ start, end }: RunRange): void {
