@@ -2,10 +2,11 @@ import {
   asRingtideError,
   type Clock,
   Exclusive,
-  type RingtideError,
+  RingtideError,
   randomId,
   randomUuid,
   sleep,
+  within,
 } from "@ringtide/common";
 import type { ExportPlan, ToolProgress } from "@ringtide/proto";
 import { ClusterCalls } from "./cluster-calls.ts";
@@ -15,6 +16,8 @@ import { type PlannedTask, TaskRun } from "./task-run.ts";
 const TURN_EVERY_MS = 1000;
 /** After this long without contact, the nodes let another SyncTool take over. */
 const LEASE_MS = 15_000;
+/** How long stopped tasks may take to remove their temporary objects. A store that hangs must not prevent the exit. */
+const STOP_MS = 5000;
 /** Half of what a node accepts. */
 const MAX_PROGRESS_LENGTH = 512 * 1024;
 
@@ -31,6 +34,8 @@ export class SyncTool {
   readonly #startedMs: number;
   /** Keyed by the task's feed. */
   readonly #runs = new Map<number, TaskRun>();
+  /** The runs that have not returned, including stopped ones. */
+  readonly #running = new Set<Promise<void>>();
   /** One commit queue per store, so that a hung store blocks only the tasks that write to it. */
   readonly #turns = new Map<string, Exclusive>();
   #role: ToolProgress["role"] = "standby";
@@ -81,6 +86,10 @@ export class SyncTool {
     // Report the stop, so that a standby takes over immediately.
     await this.#turn();
     this.#cluster.close();
+    const late = () => new RingtideError("NET_TIMEOUT", "a task is still waiting for its destination");
+    await within(Promise.all(this.#running), clock, STOP_MS, late).catch((error: unknown) =>
+      logger.info("stopping without waiting any longer", { reason: asRingtideError(error).message }),
+    );
   }
 
   async #turn(): Promise<void> {
@@ -130,7 +139,8 @@ export class SyncTool {
     const run = new TaskRun({ ...parts, clusterClock: this.#clusterClock() }, task, plan);
     this.#runs.set(task.feed, run);
     ports.logger.info("task started", { path: task.path, destination: task.destination, mode: task.mode });
-    void run.run();
+    const running = run.run().finally(() => this.#running.delete(running));
+    this.#running.add(running);
   }
 
   /** Returns a clock with the cluster's time, so that no single machine decides when files are old enough to delete. */

@@ -69,8 +69,8 @@ export class ExportSite {
       });
   }
 
-  /** Starts a SyncTool unless it is already running. */
-  startTool(position: number): void {
+  /** Starts a SyncTool unless it is already running. It exits after `stop` has aborted. */
+  startTool(position: number, stop: AbortSignal = NEVER): void {
     const machine = this.toolMachines[position];
     if (machine === undefined || machine.process !== undefined) return;
     const process = machine.start();
@@ -84,7 +84,7 @@ export class ExportSite {
         ...this.settings,
       },
     );
-    void tool.run(NEVER);
+    void tool.run(stop).then(() => machine.kill());
   }
 
   /** Sends an operator's export command to a running node. Await it through `runFor`, or from within the run. */
