@@ -164,6 +164,11 @@ export interface DoubtfulBound {
   readonly message: string;
 }
 
+/** Round years such as 0001, 2100 and 9999, and the years before the end of nanoseconds in 2262. */
+function isYearOfNoLimit(year: number): boolean {
+  return [0, 1, 50, 99].includes(year % 100) || (year >= 2260 && year <= 2262);
+}
+
 /**
  * Examines a number or a date that was typed as a bound of a deletion, and was read as `ticks`. Returns undefined for
  * ordinary times, for signed numbers, and for the usual ways to write "no limit", such as 0, 2^63 - 1 and 9999-12-31.
@@ -184,8 +189,7 @@ export function doubtOnBound(
   const yearText = /^(\d{4})[-/.]/.exec(text)?.[1];
   if (yearText !== undefined) {
     const year = Number(yearText);
-    // A mistyped date of this century still ends in 02 to 49. Limits such as 0001, 2100, 2262 and 9999 do not.
-    if (year % 100 < 2 || year % 100 > 49 || (year > 1600 && year < 2100)) return undefined;
+    if (isYearOfNoLimit(year) || (year > 1600 && year < 2100)) return undefined;
     return doubt(year < 1600 ? "start" : "end", `is in the year ${year}`);
   }
   if (!/^\d+$/.test(text) || BigInt(text) < 2n) return undefined;

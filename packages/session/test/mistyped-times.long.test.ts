@@ -180,6 +180,7 @@ describe.each(["ms", "us", "ns"] as const)("with timestamps in %s", (precision) 
     `time BETWEEN ${usual} - 1000 AND 2206-05-15`,
     `NOT time NOT BETWEEN ${usual} - 1000 AND 2206-05-15`,
     "time < 2206-05-15 + 1d",
+    ...(precision === "ns" ? [] : ["time > 0997-12-28", "time < 2997-12-28"]),
     "time < date_trunc('month', '2206-05-15')",
   ])("refuses to delete the points of 2026 WHERE %s", async (condition) => {
     for (const statement of ["DELETE", "EXPLAIN DELETE"])
