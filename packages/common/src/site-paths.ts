@@ -1,4 +1,5 @@
-import { endOfNode } from "./names.ts";
+import { endOfNode, nodesOf } from "./names.ts";
+import { tagOfNode } from "./path-tags.ts";
 
 /*
  * The copy of another cluster's tree below a path such as `root.site:s07`. That name is a tag of all series below it,
@@ -22,6 +23,17 @@ export interface Site {
 export function siteOf(path: string): Site | undefined {
   const [sitePath, key = "", value = ""] = SITE.exec(path) ?? [];
   return sitePath === undefined ? undefined : { path: sitePath, key, value };
+}
+
+/** Returns the tags in a device's path. A later one hides an earlier one with the same key, except that of a site. */
+export function tagsInPath(device: string): Map<string, string> {
+  const tags = new Map<string, string>();
+  for (const node of nodesOf(device)) {
+    const tag = tagOfNode(node);
+    if (tag !== undefined) tags.set(tag[0], tag[1]);
+  }
+  const site = siteOf(device);
+  return site === undefined ? tags : tags.set(site.key, site.value);
 }
 
 /** True for the path of a site itself. */

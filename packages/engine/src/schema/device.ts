@@ -1,4 +1,4 @@
-import { nodesOf, tagOfNode } from "@ringtide/common";
+import { tagsInPath } from "@ringtide/common";
 import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import type { DeviceEntry } from "../series.ts";
@@ -108,7 +108,7 @@ export class Device implements DeviceFacts, DeviceEntry {
   get hidesPathTags(): boolean {
     const list = this.#properties?.list;
     if (list === undefined) return false;
-    const ofPath = nodesOf(this.path).flatMap((node) => [tagOfNode(node)].filter((tag) => tag !== undefined));
+    const ofPath = tagsInPath(this.path).entries();
     return ofPath.some(([key, value]) => list.some((series) => (series?.tags?.get(key) ?? value) !== value));
   }
 

@@ -1,4 +1,4 @@
-import { endOfNode, nameOfNode, nodesOf, siteOf, tagOfNode, withoutSite } from "@ringtide/common";
+import { endOfNode, nameOfNode, nodesOf, siteOf, tagOfNode, tagsInPath, withoutSite } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
 import { levelOfDevice } from "./aggregate-columns.ts";
@@ -28,7 +28,7 @@ export function tagOf(tagged: Tagged, key: string): string | undefined {
   if (site?.key === key) return site.value;
   const stored = tags?.get(key);
   if (stored !== undefined || !device.includes(":")) return stored;
-  if (!PLAIN_KEY.test(key)) return tagsOf({ device }).get(key);
+  if (!PLAIN_KEY.test(key)) return tagsInPath(device).get(key);
   let value: string | undefined;
   for (let at = device.indexOf(key); at >= 0; at = device.indexOf(key, at + 1)) {
     const colon = at + key.length;
@@ -62,14 +62,9 @@ export function storedTagOf({ tags }: Pick<Series, "tags">, key: string): string
 }
 
 export function tagsOf({ device, tags }: Tagged): Map<string, string> {
-  const all = new Map<string, string>();
-  for (const node of nodesOf(device)) {
-    const tag = tagOfNode(node);
-    if (tag !== undefined) all.set(tag[0], tag[1]);
-  }
-  for (const [key, value] of tags ?? []) all.set(key, value);
-  const site = siteOf(device);
-  return site === undefined ? all : all.set(site.key, site.value);
+  const all = tagsInPath(device);
+  for (const [key, value] of tags ?? []) if (key !== siteOf(device)?.key) all.set(key, value);
+  return all;
 }
 
 /** Identifies the series that have the same values for these keys: a JSON array, with null for a missing tag. */

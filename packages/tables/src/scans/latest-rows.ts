@@ -1,12 +1,11 @@
 /* Builds the latest row of each device from the result of SELECT LAST, which has the last point of each series. */
 
 import type { Result } from "@ringtide/client";
-import type { Precision } from "@ringtide/common";
+import { type Precision, tagsInPath } from "@ringtide/common";
 import { columnFromValues, parseDate, seriesTypeNamed, type TimeVector, type Value, valuesIn } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
 import { type Batch, partialType, type Scan, type Table, type TableColumn, type Vector } from "../base/tables.ts";
 import { type Device, DeviceCollector } from "./devices.ts";
-import { pathTagsOf } from "./outputs.ts";
 import { runVector, type TypedColumn, valueVector } from "./vectors.ts";
 
 interface Point {
@@ -61,7 +60,7 @@ function batchOf(devices: readonly Device<Point>[], columns: readonly TableColum
       );
     if (role === "tag")
       return runVector(
-        devices.map(({ path }) => pathTagsOf(path).get(key) ?? ""),
+        devices.map(({ path }) => tagsInPath(path).get(key) ?? ""),
         ends,
       );
     if (role !== "field") return valueVector([typedColumn("INT64", times)], type, rows, precision);

@@ -1,6 +1,6 @@
 /* The select items that each vector of a scan needs, and how it is computed from their columns. */
 
-import { type Precision, siteOf, splitPath, tagOfNode } from "@ringtide/common";
+import { type Precision, tagsInPath } from "@ringtide/common";
 import { type ColumnBatch, type TextVector, type TimeVector, textAt } from "@ringtide/tsfile";
 import type { ColumnType, PartialAggregate, TableColumn, Vector } from "../base/tables.ts";
 import { nodeText } from "./statements.ts";
@@ -29,17 +29,6 @@ function runsOf(names: TextVector, rows: number): DeviceRuns {
     ends.push(row + 1);
   }
   return { devices, ends };
-}
-
-/** A later tag of a path hides an earlier one with the same key, except that of a site. */
-export function pathTagsOf(device: string): ReadonlyMap<string, string> {
-  const tags = new Map(
-    splitPath(device)
-      .map(tagOfNode)
-      .filter((tag) => tag !== undefined),
-  );
-  const site = siteOf(device);
-  return site === undefined ? tags : tags.set(site.key, site.value);
 }
 
 /** A batch of ALIGN BY DEVICE. */
@@ -74,7 +63,7 @@ export class DeviceBatch {
   }
 
   tag(key: string): Vector {
-    this.#tags ??= this.runs.devices.map(pathTagsOf);
+    this.#tags ??= this.runs.devices.map(tagsInPath);
     const values = this.#tags.map((tags) => tags.get(key) ?? "");
     return runVector(values, this.runs.ends);
   }

@@ -3,13 +3,12 @@
  * `SELECT *` returns, and make names ambiguous in joins with a list of assets.
  */
 
-import { counted } from "@ringtide/common";
+import { counted, tagsInPath } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Batch, Scan, Table, TableColumn, TableSource } from "../base/tables.ts";
 import { type Device, DeviceCollector } from "./devices.ts";
-import { pathTagsOf } from "./outputs.ts";
 import { type ClusterAccess, execute } from "./series-source.ts";
 import { pathText } from "./statements.ts";
 import { runVector } from "./vectors.ts";
@@ -81,7 +80,7 @@ function batchOf(
     const texts = devices.map(({ path }, row) => {
       if (role === "device") return path;
       const [value, other] = new Set(tagSets[row]?.flatMap((tags) => tags.get(key) ?? []));
-      if (other === undefined) return value ?? pathTagsOf(path).get(key) ?? "";
+      if (other === undefined) return value ?? tagsInPath(path).get(key) ?? "";
       conflicts.set(name, (conflicts.get(name) ?? 0) + 1);
       return "";
     });
