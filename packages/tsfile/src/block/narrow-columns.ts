@@ -1,6 +1,6 @@
 import { type allocateValues, bitsOfByte, pooledValues, presenceBytes, wordsOf } from "../columns.ts";
 import { Encoding, Presence } from "../encoding/codes.ts";
-import { readBits } from "../encoding/columns.ts";
+import { readBits, scatterPairs } from "../encoding/columns.ts";
 import { decodeInt32s, decodeLowWords } from "../encoding/integers.ts";
 import { POWERS } from "../encoding/reals.ts";
 import type { Source } from "../encoding/streams.ts";
@@ -35,22 +35,11 @@ export function decodeNarrowIntegers(
   if (decodeValues(source, header, column, count) === undefined) return undefined;
   source.finish();
   const values = allocate(DataType.INT64, rows).values as BigInt64Array;
-  if (present === undefined) {
-    loops.widen(0, rows);
-    wordsOf(values).set(longs.subarray(0, 2 * rows));
-  } else spreadIntegers(present, rows, wordsOf(values));
+  const words = wordsOf(values);
+  loops.widen(0, count);
+  words.set(longs.subarray(0, 2 * count));
+  if (present !== undefined) scatterPairs(words, present, rows, count);
   return { type: DataType.INT64, values, present };
-}
-
-/** It has no branch on the bits, which the processor could not predict. */
-function spreadIntegers(present: Uint8Array, rows: number, words: Int32Array): void {
-  for (let row = 0, next = 0; row < rows; row++) {
-    const mask = ((present[row >>> 3] as number) << (31 - (row & 7))) >> 31;
-    const value = (numbers[next] as number) & mask;
-    words[row << 1] = value;
-    words[(row << 1) + 1] = value >> 31;
-    next -= mask;
-  }
 }
 
 /** The position among the stored values of each row that is being taken. */

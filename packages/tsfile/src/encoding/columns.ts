@@ -179,8 +179,8 @@ function scatterWords(values: Uint8Array | Int32Array, present: Uint8Array, rows
   for (let i = rows - 1; i >= 0; i--) values[i] = hasBit(present, i) ? (values[--from] as number) : 0;
 }
 
-/** It has no branch on the bits, which the processor could not predict. */
-function scatterPairs(values: Int32Array, present: Uint8Array, rows: number, count: number): void {
+/** Like `scatter`, for values of two words. It has no branch on the bits, which the processor could not predict. */
+export function scatterPairs(values: Int32Array, present: Uint8Array, rows: number, count: number): void {
   let from = count << 1;
   for (let row = rows - 1; row >= 0; row--) {
     const bit = ((present[row >>> 3] as number) >>> (row & 7)) & 1;
