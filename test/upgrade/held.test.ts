@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { expect, it, onTestFinished } from "vitest";
@@ -123,6 +123,10 @@ it(`a single node returns to ${PREVIOUS.number} after a crash, and later finishe
   await restart("released");
   await restart("today");
   await work(node);
+  // LevelDB writes a table when it opens. A crash leaves its hard link, which the released version does not know.
+  await restart("today");
+  await run(node, "INSERT INTO root.week.a(time, v) VALUES (5, 2.5)");
+  await expect.poll(() => globSync("**/*.link", { cwd: home })).not.toEqual([]);
   await expect.poll(() => upgradeFindings(node)).toEqual(["note: upgrade-held"]);
   const answers = await answersAt(node);
   await restart("released");
