@@ -241,6 +241,26 @@ it("writes the windows of a skipped target while another target is still skipped
   expect(at.cluster.node(0).node?.cluster.metaState.continuousQueries[0]?.progress.unwritten).toBeUndefined();
 });
 
+it("keeps the results that differ after a restore while it fills in a skipped target", async () => {
+  const at = await running();
+  await at.sql("CREATE TIMESERIES root.q.other.v BOOLEAN");
+  for (const device of ["d", "other"]) await at.fill(`root.raw.${device}`, EPOCH_MS, 60);
+  await at.sql(create("q", "SELECT sum(v) INTO root.q.::(v) FROM root.raw.* GROUP BY (10s) ALIGN BY DEVICE"));
+  await at.runUntil(EPOCH_MS + 75_000);
+  await at.sql("FLUSH");
+  await at.cluster.run(80_000);
+  await at.sql(`INSERT INTO root.q.d(time, v) VALUES (${EPOCH_MS + 20_000}, ${MARK})`);
+  await at.backUp();
+  const restored = await at.restored(1);
+  const there = await at.connect(restored);
+  await there.sql("DELETE TIMESERIES root.q.other.v");
+  await restored.run(4 * REPAIR_MS);
+  expect([
+    await there.rows("SELECT min(v) FROM root.q.d"),
+    await there.rows("SELECT sum(v) FROM root.q.other"),
+  ]).toEqual([[`${MARK}`], ["60"]]);
+});
+
 it.each([6, 7])("notes the windows of a skipped target only from cluster version 7 on: version %i", async (version) => {
   const cluster = new SimCluster({ seed: 1, nodes: 1, flags: { default_replica_num: "1" } });
   cluster.node(0).startsPreviousRelease = version === 6;

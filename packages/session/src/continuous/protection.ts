@@ -25,6 +25,12 @@ export const AFTER_LOSS: Protection = {
     "they differ from their source rows, but were kept, because a restore, a forced quorum, a damaged file or a large deletion has left the changes of those rows unknown",
 };
 
+/** Skipped windows are repeated for all targets, whose results may have been kept after such a loss. */
+export const AFTER_SKIP: Protection = {
+  ...AFTER_LOSS,
+  reason: "they differ from their source rows, but were kept when skipped targets were filled in",
+};
+
 /** From `trackedFrom` on, the query has written its results itself, and horizons tell of all removed rows. */
 export async function protectionOfRefresh(
   read: Read,

@@ -9,7 +9,7 @@ import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./de
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
 import { type ChangedRange, hullOf } from "./pending-changes.ts";
-import { AFTER_LOSS, type Protection, protectionOfRefresh } from "./protection.ts";
+import { AFTER_LOSS, AFTER_SKIP, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
@@ -265,6 +265,7 @@ export class RepairTask {
 
   async #protectionOf({ definition, range, units }: Slice): Promise<Protection | undefined> {
     if (this.order.changed.how === "unknown") return AFTER_LOSS;
+    if (this.order.kind === "skipped") return AFTER_SKIP;
     if (this.order.kind !== "refresh") return undefined;
     const { grid, reads } = definition;
     const within = units?.flatMap(({ devices }) => devices);

@@ -20,7 +20,7 @@ const LONGEST_PAUSE_MS = 30_000;
 /** The pauses before skipped targets are tried again. Their cause usually needs an operator. */
 const FIRST_SKIP_PAUSE_MS = 10_000;
 const LONGEST_SKIP_PAUSE_MS = 3_600_000;
-/** A target may be skipped forever, so the pause is also this many times as long as the attempt before it. */
+/** A target may be skipped forever, so the pause is also this many times as long as the work of the attempt before it. */
 const SKIP_PAUSE_FACTOR = 50;
 const KINDS = ["changes", "missed", "refresh", "skipped"] as const;
 
@@ -47,8 +47,8 @@ export class Repairs implements PollReader, BackgroundWork {
   #pauseMs = FIRST_PAUSE_MS;
   #skippedNotBeforeMs = 0;
   #skipPauseMs = FIRST_SKIP_PAUSE_MS;
-  /** When the latest attempt at the skipped targets began, and the windows in which any have been skipped since. */
-  #attempt: { readonly startedMs: number; skipped?: RunRange } = { startedMs: 0 };
+  /** The time that the latest attempt at the skipped targets has worked, and the windows skipped since it began. */
+  #attempt: { workedMs: number; skipped?: RunRange } = { workedMs: 0 };
 
   constructor(options: SessionServiceOptions, parts: QueryParts, assignment: Assignment, runner: Runner) {
     this.#options = options;
@@ -214,10 +214,11 @@ export class Repairs implements PollReader, BackgroundWork {
     const { kind } = task.order;
     this.#tasks.delete(kind);
     this.#tasks.set(kind, task);
+    const startedMs = this.#options.clock.monotonicMs();
     const isDone = await task.step(this.#definition);
     if (isDone) this.#tasks.delete(kind);
     if (kind === "changes") this.#takePending();
-    else if (kind === "skipped") this.#saveSkipped(task, isDone);
+    else if (kind === "skipped") this.#saveSkipped(task, isDone, startedMs);
     else if (kind === "missed") this.#saveMissed(task, isDone);
     else if (isDone) this.#saveRefresh(task.order.changed);
   }
@@ -235,7 +236,7 @@ export class Repairs implements PollReader, BackgroundWork {
   #nextSkipped(): ChangedRange | undefined {
     const skipped = this.#dueSkipped;
     if (skipped === undefined) return undefined;
-    this.#attempt = { startedMs: this.#options.clock.monotonicMs() };
+    this.#attempt = { workedMs: 0 };
     return { ...skipped, devices: undefined };
   }
 
@@ -260,14 +261,15 @@ export class Repairs implements PollReader, BackgroundWork {
     this.#assignment.update({ missed });
   }
 
-  #saveSkipped({ start, order }: RepairTask, isDone: boolean): void {
-    const { startedMs, skipped } = this.#attempt;
+  #saveSkipped({ start, order }: RepairTask, isDone: boolean, startedMs: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#attempt.workedMs += nowMs - startedMs;
+    const { workedMs, skipped } = this.#attempt;
     this.#saveUnwritten(isDone ? skipped : hullOf(skipped, { start, end: order.changed.end }));
     if (!isDone) return;
-    const nowMs = this.#options.clock.monotonicMs();
     const doubledMs = Math.min(2 * this.#skipPauseMs, LONGEST_SKIP_PAUSE_MS);
     this.#skipPauseMs = skipped === undefined ? FIRST_SKIP_PAUSE_MS : doubledMs;
-    this.#skippedNotBeforeMs = nowMs + Math.max(this.#skipPauseMs, SKIP_PAUSE_FACTOR * (nowMs - startedMs));
+    this.#skippedNotBeforeMs = nowMs + Math.max(this.#skipPauseMs, SKIP_PAUSE_FACTOR * workedMs);
   }
 
   #saveRefresh({ start, end }: RunRange): void {
