@@ -399,10 +399,10 @@ class SetPlanner {
   }
 }
 
-/** True if the step has a function of preceding rows, such as `difference`. */
+/** True if the step has a function of preceding rows or of a whole series, such as `difference` or `top_k`. */
 function relatesRows(step: ComputeStep | undefined): boolean {
   const calls = step?.items.flatMap(({ expression }) => callsIn(expression)) ?? [];
-  return calls.some((call) => entryOf(call.function).kind === "neighbours");
+  return calls.some((call) => ["neighbours", "choice"].includes(entryOf(call.function).kind));
 }
 
 /** True for an aggregate of a measurement that each replica can compute in part. */
