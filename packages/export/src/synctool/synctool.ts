@@ -86,7 +86,7 @@ export class SyncTool {
     // Report the stop, so that a standby takes over immediately.
     await this.#turn();
     this.#cluster.close();
-    const late = () => new RingtideError("NET_TIMEOUT", "a task is still waiting for its destination");
+    const late = () => new RingtideError("NET_TIMEOUT", "a task has not stopped yet");
     await within(Promise.all(this.#running), clock, STOP_MS, late).catch((error: unknown) =>
       logger.info("stopping without waiting any longer", { reason: asRingtideError(error).message }),
     );
