@@ -63,7 +63,8 @@ export function storedTagOf({ tags }: Pick<Series, "tags">, key: string): string
 
 export function tagsOf({ device, tags }: Tagged): Map<string, string> {
   const all = tagsInPath(device);
-  for (const [key, value] of tags ?? []) if (key !== siteOf(device)?.key) all.set(key, value);
+  const site = siteOf(device);
+  for (const [key, value] of tags ?? []) if (key !== site?.key) all.set(key, value);
   return all;
 }
 
