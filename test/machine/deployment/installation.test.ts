@@ -3,6 +3,7 @@ import { VERSION } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { checkoutOf } from "../../../bench/support/release.ts";
 import { canTest } from "../../robustness/support/capabilities.ts";
+import { temporaryDirectory } from "../../support/scripts.ts";
 import { PREVIOUS } from "../../upgrade/support/releases.ts";
 import { builtCheckout, onHost } from "./kit.ts";
 import { follow } from "./site.ts";
@@ -29,6 +30,8 @@ it.runIf(hasNamespaces && canTest("the installation guide", "systemd"))(
     const files = ["ringtide", "ringtide-tables"].flatMap((kind) => names.map((name) => `${kind}-${name}`));
     expect(readdirSync(archives).sort()).toEqual(["SHA256SUMS", ...files]);
     expect(await onHost("sha256sum --check SHA256SUMS", archives)).toBe(files.map((name) => `${name}: OK`).join("\n"));
+    // npm ci has cached the packages, but an offline installation without a lock file also needs their metadata.
+    await onHost('npm install --prefix "$1" ./ringtide-*.tgz', checkout, temporaryDirectory());
     const out = await follow("docs/install.md", `${import.meta.dirname}/follow-install.ts`, {
       SITE_ARCHIVES: archives,
       SITE_CHECKOUT: checkout,
