@@ -130,7 +130,10 @@ function chosen({ function: name, inputs }: Call, row: Row): Cell {
 }
 
 /** Returns the first value that is not null, in a type that can hold all of them. */
-function coalesced(cells: readonly Cell[]): Cell {
+function coalesced(all: readonly Cell[]): Cell {
+  // The model types a missing series as TEXT. Otherwise, texts are not mixed with other types.
+  const others = all.filter(({ type }) => type !== "TEXT" && type !== "STRING");
+  const cells = others.length > 0 ? others : all;
   const { type } = cells[0] as Cell;
   const value = cells.find((cell) => cell.value !== null)?.value ?? null;
   const areAll = (...types: readonly TypeName[]): boolean => cells.every((cell) => types.includes(cell.type));

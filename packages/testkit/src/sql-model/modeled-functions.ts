@@ -1,4 +1,4 @@
-import { callsIn, type Expression, entryOf, type FunctionName, OF_ROWS, seriesIn } from "@ringtide/sql";
+import { type Call, callsIn, type Expression, entryOf, type FunctionName, OF_ROWS, seriesIn } from "@ringtide/sql";
 
 /** These depend on the session's time zone or dialect. `query/test/local-time.test.ts` covers them. */
 const OF_TIME: readonly FunctionName[] = [
@@ -25,5 +25,6 @@ export const MODELED_OF_ROWS: readonly FunctionName[] = OF_ROWS.filter(isModeled
 
 /** True if the expression pairs the series of each device. The model combines them, so it can take only one device. */
 export function pairsSeries(expression: Expression): boolean {
-  return callsIn(expression).some((call) => ["coalesce", "corr"].includes(call.function) && seriesIn(call).length > 1);
+  const pairs = (call: Call) => seriesIn(call.function === "coalesce" ? expression : call).length > 1;
+  return callsIn(expression).some((call) => ["coalesce", "corr"].includes(call.function) && pairs(call));
 }

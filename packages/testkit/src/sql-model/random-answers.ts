@@ -1,4 +1,5 @@
 import { hasCode } from "@ringtide/common";
+import { callsIn } from "@ringtide/sql";
 import type { Answer } from "./clauses.ts";
 import { Dice } from "./dice.ts";
 import { type DialectRules, differenceBetween, expectedAnswer } from "./expected-answer.ts";
@@ -70,14 +71,15 @@ function canBeJudged(asked: Asked): boolean {
 
 /**
  * True if the result is unspecified. ALIGN BY DEVICE accepts names that no device has. Their type is unknown, so it is
- * unspecified which constants fill their columns. If a query selects only such names and has a condition, whether it is
+ * unspecified which constants fill their columns, and the model cannot tell the type of `coalesce` with them. If a query selects only such names and has a condition, whether it is
  * rejected depends on where the condition runs.
  */
 export function namesTooLittle({ items, where, clauses }: Question, isFound: (name: string) => boolean): boolean {
   const isThere = (name: string) => name.startsWith("_") || isFound(name);
   const names = items.flatMap(seriesTexts);
   const isConstant = clauses.fill.some(({ method }) => !["previous", "previousUntilLast", "linear"].includes(method));
-  return (isConstant && !names.every(isThere)) || (where !== undefined && !names.some(isThere));
+  const needsTypes = isConstant || items.flatMap(callsIn).some((call) => call.function === "coalesce");
+  return (needsTypes && !names.every(isThere)) || (where !== undefined && !names.some(isThere));
 }
 
 /** Each name expands to a series per FROM path. The server rejects queries with too many combinations. */
