@@ -42,6 +42,8 @@ it.each([
   [`SELECT valve, flow ${RANGE} FILL(previous) LIMIT 1 OFFSET 1`, [4]],
   [`SELECT valve * 2, flow ${RANGE} FILL(previous) ORDER BY valve`, [8, 8, 16]],
   [`SELECT avg(valve) ${RANGE} GROUP BY time(10ms) FILL(previous)`, [3, 3, 8]],
+  ["SELECT avg(valve) FROM root.p.d WHERE time = 20 GROUP BY time(10ms) FILL(previous)", [3]],
+  ["SELECT avg(valve) FROM root.p.d WHERE time = 20 GROUP BY time(10ms), LEVEL = 1 FILL(previous)", [3]],
   [`SELECT sum(valve) FROM (SELECT valve, flow ${RANGE} FILL(previous))`, [16]],
   [`SELECT valve FROM (SELECT valve, flow ${RANGE}) FILL(previous)`, [null, null, 8]],
   [`SELECT valve, flow ${RANGE} FILL(linear)`, [null, null, 8]],

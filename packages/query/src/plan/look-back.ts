@@ -101,7 +101,7 @@ export class EarlierPlans {
 
   #narrowed(partitions: readonly string[], range: TimeRange): BoundSelect {
     // A device may lack series, or have been deleted in the meantime.
-    const select = { ...withParameters(this.#select, { range }), keepsMissing: true };
+    const select = { ...withParameters(this.#select, { range }), isSingleTime: false, keepsMissing: true };
     const input = seriesInputOf(select);
     const ofDevices = (devices: readonly string[]): BoundSelect => ({
       ...select,
