@@ -4,7 +4,7 @@ import { RingtideError } from "@ringtide/common";
 import { seriesIn } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { DialectRules } from "../api.ts";
-import type { BoundSelect, SplitPart } from "../bound-select.ts";
+import { type BoundSelect, type SplitPart, withParameters } from "../bound-select.ts";
 import { semantic } from "../plan/select.ts";
 import { earlier, later } from "../ranges.ts";
 import { resolveBuiltInColumns } from "./built-in-columns.ts";
@@ -48,7 +48,7 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
   if (split !== undefined) {
     const parts: SplitPart[] = [];
     for (const part of split.parts) parts.push({ ...part, select: await completeLevel(part.select, context) });
-    return { ...select, split: { ...split, parts } };
+    return { ...select, split: { ...split, parts: shape === "sets" ? withSameFirstPoint(parts) : parts } };
   }
   const times = new DataTimes(context, completeLevel);
   if (input.of === "subquery") {
@@ -64,6 +64,17 @@ async function completeLevel(select: BoundSelect, context: BindContext): Promise
   const selects: BoundSelect[] = [];
   for (const inner of input.selects) selects.push(await completeSelect(inner, context));
   return { ...known, input: { ...input, selects } };
+}
+
+/** Without a lower bound, the windows of all sets begin at the first point of any part, also if a set is not in that part. */
+function withSameFirstPoint(parts: readonly SplitPart[]): readonly SplitPart[] {
+  const firstOf = ({ select, shift }: SplitPart) => (shift === undefined ? select.parameters.firstPoint : undefined);
+  const times = parts.flatMap((part) => firstOf(part) ?? []);
+  return parts.map((part) =>
+    firstOf(part) === undefined
+      ? part
+      : { ...part, select: withParameters(part.select, { firstPoint: times.reduce(earlier) }) },
+  );
 }
 
 /** Throws for a GROUP BY TAGS that the dialect does not have. */
