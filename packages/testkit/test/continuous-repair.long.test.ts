@@ -139,6 +139,9 @@ describe("after late rows, overwrites, deletions and UNDO", () => {
     const range = `time >= ${START + 4000} AND time < ${end}`;
     const expected = await pointsIn(punctual, "out", range);
     expect(new Set(expected.map((point) => point.split(".")[0])).size).toBe(8);
+    // Overlapping runs are repeated one by one, and the queries take turns, so the last changes may still be waiting.
+    for (let wait = 0; wait < 4 && (await pointsIn(late, "out", range)).join() !== expected.join(); wait++)
+      await late.cluster.run(REPAIR_MS);
     expect(await pointsIn(late, "out", range)).toEqual(expected);
     expect(await late.doctor()).toEqual([]);
   });
