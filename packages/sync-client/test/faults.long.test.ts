@@ -156,12 +156,14 @@ it("drops queued chunks when the group splits during an outage", async () => {
   const { source, target, settings } = await start();
   source.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
   let linksOfFirst = 0;
+  let notesBeforeSplit: number | undefined;
   const links = () => source.asked.filter((command) => command === "link").length;
   target.fault = ({ chunk }) => {
     if (chunk === null) return undefined;
     source.epoch = 7;
-    // The connection stays down until the node has reported the split.
-    if (source.notes.length === 0) return "breaks before";
+    notesBeforeSplit ??= source.notes.length;
+    // The connection stays down until the node has reported the split, in its response to a note.
+    if (source.notes.length === notesBeforeSplit) return "breaks before";
     linksOfFirst ||= links();
     return undefined;
   };
