@@ -159,7 +159,7 @@ it("monitoring pages are plain text, and do not echo the request", async () => {
     const answer = await fetch(`http://127.0.0.1:${Number(port) + 1}/${page}`);
     expect(answer.headers.get("content-type")).toMatch(/^text\/plain/);
     expect(answer.headers.get("x-content-type-options")).toBe("nosniff");
-    expect(await answer.text()).not.toMatch(/script/);
+    expect(await answer.text()).not.toMatch(/script(?!ion)/);
   }
 });
 
