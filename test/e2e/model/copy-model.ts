@@ -33,12 +33,9 @@ export class CopyModel {
     if (this.#kind === "archive") this.receive(removed.filter((point) => !visible.includes(point)));
     if (this.#kind !== "sync" && deletion.scope !== "points") return;
 
-    for (const point of this.#kind === "export" ? removed : visible) this.#points.delete(pointKey(point));
+    for (const point of visible) this.#points.delete(pointKey(point));
     const stored = new Set(this.#source.stored.map(pointKey));
-    for (const [key, point] of this.#points) {
-      const isReached = this.#kind === "export" ? this.#source.matches(deletion, point) : isBetween(point, visible);
-      if (isReached && !stored.has(key)) this.optional.add(key);
-    }
+    for (const [key, point] of this.#points) if (isBetween(point, visible) && !stored.has(key)) this.optional.add(key);
   }
 }
 
