@@ -11,6 +11,8 @@ export const TIME_MACROS: readonly string[] = [
   "_subtract(t, i) AS pg._add(t, -i)",
   // DuckDB subtracts calendar days, which may have 23 or 25 hours.
   "_elapsed(a, b) AS make_timestamp(epoch_us(a::TIMESTAMPTZ)) - make_timestamp(epoch_us(b::TIMESTAMPTZ))",
+  // DuckDB counts from the current date in UTC.
+  "_age(t) AS age(today()::TIMESTAMP, t::TIMESTAMP)",
   // DuckDB merges the two hours that have the same local time when daylight saving time ends.
   "_shift(unit, t, local) AS make_timestamptz(epoch_us(t) - epoch_us(local) + epoch_us(date_trunc(unit, local)))",
   "_trunc_clock(unit, t) AS pg._shift(unit, t, t::TIMESTAMP), (unit, t, z) AS pg._shift(unit, t, timezone(z, t))",
@@ -49,6 +51,7 @@ export const TIME_MACROS: readonly string[] = [
 export const TIME_RULES: Rules = byName({
   "+ -": addOrSubtract,
   "sum avg": aggregateIntervals,
+  age: ageFromToday,
   date_part: keepFraction,
   date_trunc: truncate,
   date_bin: bin,
@@ -80,6 +83,10 @@ function addOrSubtract({ node, name, type, operands }: CallSite): Expression | u
 
 function aggregateIntervals({ node, name, type }: CallSite): Expression | undefined {
   return type === "interval" ? macro(`_${name}_intervals`, redirect(node, "list")) : undefined;
+}
+
+function ageFromToday({ node, operands }: CallSite): Expression | undefined {
+  return operands.length === 1 ? redirect(node, "pg", "_age") : undefined;
 }
 
 function keepFraction(site: CallSite): Expression | undefined {

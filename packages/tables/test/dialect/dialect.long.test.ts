@@ -136,6 +136,15 @@ it.each([
   await expect(run(`SELECT ${item} FROM readings`, { tables })).rejects.toMatchObject(error);
 });
 
+// At any time, the date in one of these zones differs from that in UTC.
+it.each(["Pacific/Kiritimati", "Etc/GMT+12"])("age with one argument counts from midnight in %s", async (zone) => {
+  const inZone = await openEngine(zone);
+  const ages = ["timestamp", "timestamptz", "date"].map((type) => `age((current_date - 1)::${type})`);
+  expect((await inZone(`SELECT ${ages} FROM readings LIMIT 1`, { tables })).rows).toEqual([
+    ["1 day", "1 day", "1 day"],
+  ]);
+});
+
 it("keeps all digits of a bigint that becomes a numeric", async () => {
   const { rows } = await run("SELECT big::numeric, round(big, 0), round(big::numeric) FROM readings LIMIT 1", {
     tables,
