@@ -105,12 +105,20 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
 }
 
 /** In the release, a text constant made `nullif` of a missing series TEXT, which numeric aggregates then refused. */
-function differsOnlyInNullifType({ query, coordinator, expected, actual }: Comparison): boolean {
+function differsOnlyInNullifType({ query, coordinator, expected, actual, upgraded }: Comparison): boolean {
+  const wasRefused = /needs numbers: nullif\(.* is TEXT$/.test(expected.error?.message ?? "");
+  if (wasRefused) return coordinator !== "released" && firstDifference(query, upgraded, actual) === undefined;
   const columns = expected.columns.map((column, at) => {
     const numeric = column.replace(/(?<=nullif\(.*) TEXT$/, " DOUBLE");
     return numeric === actual.columns[at] ? numeric : column;
   });
   return coordinator !== "released" && firstDifference(query, { ...expected, columns }, actual) === undefined;
+}
+
+/** The counts of rows are equal, and the caller compares the results as well. */
+function decodesFewerBlocks({ difference, expected, actual }: Comparison): boolean {
+  const [before, now] = [blocksOf(expected), blocksOf(actual)];
+  return difference.part === "blocks" && now.read > 0 && now.read < before.read && now.skipped === before.skipped;
 }
 
 /** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
@@ -148,6 +156,7 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
   "the release refuses the statement": isNewlyAccepted,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
+  "a scan decodes fewer blocks for the same rows": decodesFewerBlocks,
   "EXPLAIN shows the new plan of GROUP BY TAGS": explainsTagGroups,
   "the last window ends at the present": differsOnlyInPresent,
   "nullif of a missing series is DOUBLE": differsOnlyInNullifType,
