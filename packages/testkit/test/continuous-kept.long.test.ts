@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { assert } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { EPOCH_MS, SimCluster } from "../src/index.ts";
@@ -259,6 +260,53 @@ it("keeps the results that differ after a restore while it fills in a skipped ta
     await there.rows("SELECT min(v) FROM root.q.d"),
     await there.rows("SELECT sum(v) FROM root.q.other"),
   ]).toEqual([[`${MARK}`], ["60"]]);
+});
+
+describe("while a target is skipped, the other targets keep", () => {
+  const SKIP = "CREATE TIMESERIES root.q.other.v BOOLEAN";
+  const COUNTING = create("q", "SELECT count(v) INTO root.q.::(v) FROM root.raw.* GROUP BY (10s) ALIGN BY DEVICE");
+  const RESULTS = [50, 50, 50, 50, 50, 50];
+
+  async function start(): Promise<Awaited<ReturnType<typeof running>>> {
+    const at = await running();
+    await at.sql(SKIP, "CREATE DATABASE root.raw");
+    for (const device of ["d", "other"]) await at.fill(`root.raw.${device}`, EPOCH_MS, 300, 200);
+    await at.sql("FLUSH");
+    return at;
+  }
+
+  it("the results whose rows were deleted WITHOUT REPAIR", async () => {
+    const at = await start();
+    await at.sql(COUNTING);
+    await at.runUntil(EPOCH_MS + 75_000);
+    await at.sql("ALTER CQ q WITHOUT REPAIR");
+    await at.sql(`DELETE FROM root.raw.d.v WHERE time >= ${EPOCH_MS + 20_000} AND time < ${EPOCH_MS + 35_000}`);
+    await at.cluster.run(3 * REPAIR_MS);
+    await at.sql("ALTER CQ q WITH REPAIR");
+    await at.cluster.run(4 * REPAIR_MS);
+    expect((await at.values("q")).slice(0, RESULTS.length)).toEqual(RESULTS);
+  });
+
+  // The repair retries every 30 s while the file is damaged, and may come before the poll that reports the loss.
+  it.each([100, 110, 120])("the results of a damaged file whose loss is accepted after %i s", async (seconds) => {
+    const at = await start();
+    const { disk } = at.cluster.node(0).machine;
+    const files = disk.files("/data/groups").filter(({ path }) => path.endsWith(".tsfile"));
+    const { path } = files.reduce((largest, one) => (one.sizeBytes > largest.sizeBytes ? one : largest));
+    await at.sql(COUNTING);
+    await at.runUntil(EPOCH_MS + 75_000);
+    disk.flipBit(path, 60);
+    await at.switchOff(1000);
+    await at.cluster.run(1000 * seconds);
+    const losses = at.cluster.node(0).node?.cluster.losses;
+    assert(losses !== undefined, "the node is running");
+    const loss = { file: basename(path), losesOthers: false };
+    const { lossId } = await at.cluster.runFor(losses.accept({ ...loss, lossId: undefined }), REPAIR_MS);
+    await at.cluster.runFor(losses.accept({ ...loss, lossId }), REPAIR_MS);
+    await at.cluster.run(3 * REPAIR_MS);
+    expect(await at.rows("SELECT count(v) FROM root.raw.d")).toEqual(["0"]);
+    expect((await at.values("q")).slice(0, RESULTS.length)).toEqual(RESULTS);
+  });
 });
 
 it.each([6, 7])("notes the windows of a skipped target only from cluster version 7 on: version %i", async (version) => {
