@@ -228,11 +228,11 @@ function size(value: Value): number | bigint {
   return number < 0 ? -number : number;
 }
 
-/** Returns the most frequent value; on a tie, the one that occurs first. */
+/** Returns the most frequent value; on a tie, the one that occurs first. As in `ranked`, 0 has no sign. */
 function mostFrequent(points: readonly Point[]): Value | null {
-  const ofValues = [...Map.groupBy(points, ({ value }) => value).values()];
-  const [first] = ofValues.sort((a, b) => b.length - a.length || (isEarlier(a[0], b[0]) ? -1 : 1));
-  return first?.[0]?.value ?? null;
+  const ofValues = [...Map.groupBy(points, ({ value }) => value)];
+  const [first] = ofValues.sort(([, a], [, b]) => b.length - a.length || (isEarlier(a[0], b[0]) ? -1 : 1));
+  return first?.[0] ?? null;
 }
 
 function isEarlier(a: Point | undefined, b: Point | undefined): boolean {

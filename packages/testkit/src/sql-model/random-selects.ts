@@ -134,13 +134,23 @@ function randomCondition(
   if (dice.chance(timeShare)) return ofTime;
   const depth = dice.pick([1, 3]);
   const condition = until(
-    () => randomExpression(dice, ingredients(subject), { types: ["BOOLEAN"], depth }),
+    () =>
+      dice.chance(0.15)
+        ? negatedTest(dice, subject)
+        : randomExpression(dice, ingredients(subject), { types: ["BOOLEAN"], depth }),
     (one) => isCondition(one) && hasFew(one),
   );
   const full = isFull ? ofDevice(condition, dice.pick(subject.devices)) : condition;
   if (dice.chance(0.7)) return full;
   const name = dice.pick(["and", "and", "or"] as const);
   return { kind: "call", function: name, typed: name, inputs: dice.shuffled([full, ofTime]) };
+}
+
+/** If the name matches several series, one of them is enough for NOT. Random expressions are rarely this simple. */
+function negatedTest(dice: Dice, { measurements }: Subject): Expression {
+  const series = columnOf(dice.pick(measurements[dice.pick(["INT32", "INT64", "DOUBLE"] as const)]));
+  const limit: Expression = { kind: "constant", value: { kind: "integer", value: BigInt(dice.below(5)) } };
+  return callOf("not", [callOf(dice.pick(["<", ">=", "="] as const), [series, limit])]);
 }
 
 /** Rewrites the condition with the full paths of a device, which may be in another group than those of FROM. */
