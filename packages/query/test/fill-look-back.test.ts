@@ -188,3 +188,17 @@ it.each([
   for (const { values } of rows) expect(values[1]).toBe(Number(/\d+$/.exec(String(values[0]))));
   expect(cluster.requests).toBeLessThanOrEqual(maxRequests);
 });
+
+it.each([
+  ["root.p.d, root.p.d.e", [2, 1]],
+  ["root.p.d.e, root.p.d", [1, 2]],
+])("each column of a series below both of %s gets the last window that passes for it", async (from, expected) => {
+  const cluster = clusterOf([
+    seriesOf("root.p.d", "flow", { 300: 1, 1000: 1 }),
+    seriesOf("root.p.d.e", "flow", { 200: 1 }),
+    seriesOf("root.p.d.e", "valve", { 200: 1, 300: 2, 500: 3 }),
+  ]);
+  const sql = `SELECT sum(*) FROM ${from} WHERE flow > 0 AND time >= 1000 AND time < 1010 GROUP BY time(10ms) FILL(previous)`;
+  const { names, rows } = await cluster.rows(sql);
+  expect(rows[0]?.values.filter((_, at) => names[at]?.includes("valve"))).toEqual(expected);
+});

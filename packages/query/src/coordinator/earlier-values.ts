@@ -4,6 +4,7 @@ import { TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
 import { columnAt, isPresent, type Point, timeAt, type Value, valueAs, valueAt } from "@ringtide/tsfile";
+import { matchKey } from "../expressions/matches.ts";
 import { TAKES_NULL } from "../expressions/nulls.ts";
 import type { LookBack, OperandColumn, RowColumn, Rows, RowsPlan } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
@@ -16,6 +17,7 @@ import { earlier, hullOf, later } from "../ranges.ts";
 import type { QueryRun } from "./reply.ts";
 
 type RunPlan = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
+type TimeOf = (point: Point) => bigint;
 
 /** Each attempt for a column reads this many times as much as the one before. */
 const GROWTH = 8n;
@@ -102,7 +104,7 @@ export class EarlierValues {
     for (const search of searches) {
       const column = this.#columns[search.position] as RowColumn;
       const own = points.get(search.partition);
-      search.end = earlier(search.end, this.#lastTimeOf(column, own, ({ time }) => time) ?? range.from - 1n);
+      search.end = earlier(search.end, this.#lastTimeOf(column, own, ownTimeOf) ?? range.from - 1n);
       if (!this.#plans.isLastPoint(column.item)) continue;
       const point = own?.get(seriesOf(column)[0] as string);
       if (point !== undefined) this.#complete(search, { time: this.#windows.labelAt(point.time), value: point.value });
@@ -126,11 +128,12 @@ export class EarlierValues {
     const times = await this.#read(
       (context) => this.#plans.lastTimes(items, partitions, range, filters, context),
       keyOf,
+      maxTimeOf,
     );
     const missing: Search[] = [];
     for (const search of searches) {
       const column = this.#columns[search.position] as RowColumn;
-      const time = this.#lastTimeOf(column, times.get(search.partition), ({ value }) => value as bigint);
+      const time = this.#lastTimeOf(column, times.get(search.partition), maxTimeOf);
       search.end = earlier(search.end, time ?? range.from - 1n);
       if (time === undefined && isOpen(search)) missing.push(search);
     }
@@ -146,11 +149,7 @@ export class EarlierValues {
   }
 
   /** Returns a time after whose row or window the column is null, given the last points of the series. */
-  #lastTimeOf(
-    column: RowColumn,
-    points: ReadonlyMap<string, Point> | undefined,
-    timeOf: (point: Point) => bigint,
-  ): bigint | undefined {
+  #lastTimeOf(column: RowColumn, points: ReadonlyMap<string, Point> | undefined, timeOf: TimeOf): bigint | undefined {
     if (points === undefined) return undefined;
     const expression = this.#lookBack.items[column.item] as Expression;
     const needsAll = needsAllSeries(expression);
@@ -242,13 +241,29 @@ export class EarlierValues {
     search.point = { time, value: valueAs(value, (this.#columns[search.position] as RowColumn).type) };
   }
 
-  #read(planOf: (context: PlanContext) => RowsPlan, idOf: (column: RowColumn) => string): Promise<LastPoints> {
-    return this.#query.followUp(async (run) => await lastPointsOf(await this.#runPlan(run, planOf(run)), idOf));
+  #read(
+    planOf: (context: PlanContext) => RowsPlan,
+    idOf: (column: RowColumn) => string,
+    timeOf: TimeOf = ownTimeOf,
+  ): Promise<LastPoints> {
+    return this.#query.followUp(async (run) => await lastPointsOf(await this.#runPlan(run, planOf(run)), idOf, timeOf));
   }
 }
 
-/** Takes rows that ascend within each partition. */
-async function lastPointsOf({ columns, batches }: Rows, idOf: (column: RowColumn) => string): Promise<LastPoints> {
+function ownTimeOf({ time }: Point): bigint {
+  return time;
+}
+
+function maxTimeOf({ value }: Point): bigint {
+  return value as bigint;
+}
+
+/** Takes rows that ascend within each partition. Of several columns with the same id, the latest point counts. */
+async function lastPointsOf(
+  { columns, batches }: Rows,
+  idOf: (column: RowColumn) => string,
+  timeOf: TimeOf,
+): Promise<LastPoints> {
   const ids = columns.map(idOf);
   const found = new Map<string, Map<string, Point>>();
   for await (const input of batches) {
@@ -261,7 +276,8 @@ async function lastPointsOf({ columns, batches }: Rows, idOf: (column: RowColumn
         let row = (batch.ends[at] as number) - 1;
         while (row >= start && !isPresent(columnAt(batch, position), row)) row--;
         if (row < start) continue;
-        points.set(id, { time: timeAt(batch.times, row), value: valueAt(columnAt(batch, position), row) as Value });
+        const point = { time: timeAt(batch.times, row), value: valueAt(columnAt(batch, position), row) as Value };
+        if (timeOf(point) >= timeOf(points.get(id) ?? point)) points.set(id, point);
       }
     }
   }
@@ -280,8 +296,9 @@ function keyOf(column: RowColumn): string {
   return seriesOf(column)[0] as string;
 }
 
-function nameOf({ item, name }: RowColumn): string {
-  return `${item} ${name}`;
+/** A series below two paths of FROM has two columns with the same name. */
+function nameOf({ item, name, match }: RowColumn): string {
+  return `${item} ${name} ${matchKey(match)}`;
 }
 
 /** Returns the paths, measurements or level names that a column is computed from. */
