@@ -102,9 +102,12 @@ export async function compileStep(
     if (!isVoid || column.operands.every(({ at }) => at >= 0)) results.push(compiled);
   }
   const conditionOf = step.condition === undefined ? undefined : compiler.conditionOf.bind(compiler, step.condition);
+  // Held values would also show in the rows of a device that has no column.
+  const carriesValues = step.needsValue && step.ofPoints === true && inputs.some(isHeld);
   return {
     results,
-    filter: hasCondition || rows.flagCount > 0 ? await rows.compile({ conditionOf, filter }) : undefined,
+    filter:
+      hasCondition || rows.flagCount > 0 || carriesValues ? await rows.compile({ conditionOf, filter }) : undefined,
     conditions: compiler.conditions,
     calls: compiler.calls,
     flagCount: rows.flagCount,
@@ -143,6 +146,10 @@ function inEachMatch(
   return distinct.flatMap((match) => combinations.map((combination) => ({ ...combination, match })));
 }
 
+function isHeld({ pointsAt }: ReadColumn): boolean {
+  return pointsAt !== undefined;
+}
+
 /** Returns the rows that a column must be limited to, or undefined if it is null in all others anyway. */
 function rowKindOf(
   { operands }: Combination,
@@ -150,7 +157,6 @@ function rowKindOf(
   { items, ofPoints, needsValue }: ComputeStep,
   hasCondition: boolean,
 ): RowKind | undefined {
-  const isHeld = ({ pointsAt }: ReadColumn): boolean => pointsAt !== undefined;
   const readsIntervals = isOnlyAtPoints !== true && items.some((item) => item.isOnlyAtPoints !== undefined);
   // In raw rows, the purpose of `locf` is to have a value in the rows of other series.
   const carriesValues = needsValue && operands.every(isHeld) && !joinsRows(expression);
