@@ -16,7 +16,9 @@ async function write(engines: Engines, random: SeededRandom): Promise<void> {
   for (let round = 0; round < 4; round++) {
     for (let number = 0; number < 9; number++) {
       const device = `root.t.d${number}`;
-      const names = number === 8 ? ["z"] : NAMES.slice(random.below(6) === 0 ? 1 : 0);
+      // A name that no queried device has gets no column, so the devices that are read alone have all names.
+      const omitsFirst = random.below(6) === 0 && (round > 0 || number > 1);
+      const names = number === 8 ? ["z"] : NAMES.slice(omitsFirst ? 1 : 0);
       const start = 1000 * (random.below(6) === 0 ? 1 : round) + random.below(4);
       const times = Array.from({ length: number < 3 ? 300 : 6 }, (_, row) => start + 2 * row);
       const gaps = random.below(4) === 0 ? 0.4 : 0;

@@ -48,10 +48,8 @@ function columnsOf({ items, layout }: HeldQuery, machines: readonly Machine[]): 
     // The columns of the devices that have the first series come first.
     const rankOf = ({ points }: Machine): number =>
       item.term.uses.findIndex(({ measurement }) => points.has(measurement));
-    const groups =
-      layout === "level"
-        ? byLine(complete)
-        : complete.toSorted((a, b) => rankOf(a) - rankOf(b)).map((machine) => [machine]);
+    const ranked = complete.toSorted((a, b) => rankOf(a) - rankOf(b));
+    const groups = layout === "level" ? byLine(ranked) : ranked.map((machine) => [machine]);
     return groups.map((group) => ({ item, machines: group }));
   });
 }

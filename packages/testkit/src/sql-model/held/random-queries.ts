@@ -10,6 +10,7 @@ import {
   type Item,
   intersection,
   isHeldAggregate,
+  isWeighted,
   LAYOUTS,
   type Layout,
   PLAIN_AGGREGATES,
@@ -87,6 +88,11 @@ function randomCondition(rules: TermRules): Term {
   return binary(randomNumber(rules), ">", constant(dice.pick([-3, 0, 8])));
 }
 
+/** A time-weighted aggregate omits the machines without its first series, unless the term can have a value there. */
+function withFirstSeries(term: Term): Term {
+  return { ...term, needsFirstSeries: !/\b(OR|NOT|NULL|CASE)\b/.test(term.sql) };
+}
+
 function randomHeldAggregate(dice: Dice, plant: Plant, layout: Layout): Item {
   const aggregate = dice.pick(HELD_AGGREGATES);
   const rules: TermRules = { dice, plant, locfShare: 0, maxSeries: 2 };
@@ -94,7 +100,7 @@ function randomHeldAggregate(dice: Dice, plant: Plant, layout: Layout): Item {
   let term = series(rules, isCounter ? "kwh" : dice.pick([...NUMBERS, "state", "ready"]));
   if (aggregate === "time_weighted_avg") term = randomNumber(rules);
   if (aggregate === "duration_if") term = randomCondition(rules);
-  term = { ...term, needsFirstSeries: !/\b(OR|NOT|NULL|CASE)\b/.test(term.sql) };
+  term = withFirstSeries(term);
   // The rows of tag sets do not say which series a machine has, so the coordinator may give 0 where replicas give null.
   const hasSets = layout === "tag sets" || layout === "one set";
   if (hasSets && term.uses[0]?.measurement === "temp" && term.sql.includes(" AND "))
@@ -114,7 +120,8 @@ function randomPlainAggregate(rules: TermRules, layout: Layout): Item {
     layout === "tag groups"
       ? series({ ...rules, locfShare: 0 }, "power")
       : randomNumber(aggregate === "integral" ? { ...rules, locfShare: 1 } : rules);
-  const item = { sql: `${aggregate}(${term.sql})`, term, aggregate };
+  const plain = { sql: `${aggregate}(${term.sql})`, term, aggregate };
+  const item = isWeighted(plain) ? { ...plain, term: withFirstSeries(term) } : plain;
   return countsLocf(item) && rules.dice.chance(0.9) ? randomPlainAggregate(rules, layout) : item;
 }
 
