@@ -221,7 +221,21 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
   // The rows of one time in a tag set have no defined order.
   const isOrdered = hasTime && !(isRaw && layout === "tag sets");
   const page = isOrdered && dice.chance(0.25) ? { limit: 1 + dice.below(12), offset: dice.below(4) } : undefined;
-  return { layout, items, range, hole, filter, windows, descending: hasTime && dice.chance(0.3), page };
+  const query = { layout, items, range, hole, filter, windows, descending: hasTime && dice.chance(0.3), page };
+  return dependsOnRowsOfIntegral(query, plant) ? randomHeldQuery(dice, plant) : query;
+}
+
+/**
+ * In a window that starts now, no time has passed, so `locf` has a value only in a row at that instant. Tag sets compute
+ * `integral` apart from the other items, and it is unspecified whether its points give them such a row.
+ */
+function dependsOnRowsOfIntegral({ layout, items, windows }: HeldQuery, plant: Plant): boolean {
+  const hasSets = layout === "tag sets" || layout === "one set";
+  if (!hasSets || items.length === 1 || !items.some(({ aggregate }) => aggregate === "integral")) return false;
+  return (
+    lastPointOf(plant.machines, plant.now) === plant.now &&
+    windows?.list.some(({ from }) => from === plant.now) === true
+  );
 }
 
 /** True for the combinations that the manual rules out. `computesHere` keeps all work from the replicas. */
