@@ -105,7 +105,10 @@ describe.each(seeds(amount(1, 30)))("a sync target that follows a feed, seed %i"
       }
       for (let rounds = 0; rounds < 2; rounds++) await world.round();
       await world.compare();
-      for (const one of replicas) await one.engine.compacted();
+      for (const { engine } of replicas) {
+        await engine.settled();
+        await engine.compacted();
+      }
       const [records, others] = await Promise.all(replicas.map((one) => one.records()));
       expect(records).toEqual(others);
     } finally {
