@@ -46,8 +46,8 @@ function fittedCall(call: Call): Typed {
   // A missing series must not change the type of the other arguments.
   const known = call.function === "coalesce" && !all.every(isMissing) ? all.filter((input) => !isMissing(input)) : all;
   const [first] = known;
-  // The argument of an aggregate must stay a number, whatever constant it is compared with.
-  if (call.function === "nullif" && first !== undefined && isMissing(first) && first.type === "DOUBLE") return first;
+  // The argument of an aggregate must stay a number or a date, whatever constant it is compared with.
+  if (call.function === "nullif" && first !== undefined && isMissing(first) && first.type !== "TEXT") return first;
   let refusal: unknown;
   for (const wanted of known.some(isMissing) ? TYPES : TYPES.slice(0, 1)) {
     const inputs = known.map((input, at) => (isMissing(input) ? missingInput(call, at, wanted) : input));
