@@ -34,9 +34,14 @@ function textBesideTime(input: Expression): string {
   return isTicks ? ticksLiteral(input.value.value, "ms") : textOf(input);
 }
 
+function isTime(input: Expression): boolean {
+  if (input.kind !== "call") return input.kind === "time";
+  if (input.function === "cast") return input.parameters?.get("type") === "TIMESTAMP";
+  return input.function === "min_time" || input.function === "max_time";
+}
+
 function textOfCall({ function: name, inputs, parameters = new Map<string, string>() }: Call): string {
-  const testsTime =
-    (isComparison(name) || ["in", "not in", "between"].includes(name)) && inputs.some(({ kind }) => kind === "time");
+  const testsTime = (isComparison(name) || ["in", "not in", "between"].includes(name)) && inputs.some(isTime);
   const texts = inputs.map(testsTime ? textBesideTime : textOf);
   const [first = "", ...others] = texts;
   switch (name) {
