@@ -115,10 +115,10 @@ function differsOnlyInNullifType({ query, coordinator, expected, actual, upgrade
   return coordinator !== "released" && firstDifference(query, { ...expected, columns }, actual) === undefined;
 }
 
-/** The counts of rows are equal, and the caller compares the results as well. */
+/** It may skip blocks that the release decoded. The counts of rows are equal, and the caller compares the results as well. */
 function decodesFewerBlocks({ difference, expected, actual }: Comparison): boolean {
   const [before, now] = [blocksOf(expected), blocksOf(actual)];
-  return difference.part === "blocks" && now.read > 0 && now.read < before.read && now.skipped === before.skipped;
+  return difference.part === "blocks" && now.read > 0 && now.read < before.read && now.skipped >= before.skipped;
 }
 
 /** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
