@@ -4,10 +4,12 @@ import { askRandomly, QUERIES_PER_SEED } from "./ask-sets.ts";
 
 /** SET_TEST_RUNS sets the number of seeds. */
 const SEED_COUNT = Number(process.env["SET_TEST_RUNS"] ?? amount(5, 3000));
+/** One seed has one data set, which may be too sparse for most queries to have rows. */
+const MIN_SEEDS = 3;
 
 it.each([
   ["ALIGN BY TAGS", "simple readers", SEED_COUNT],
-  ["ALIGN BY TAGS", "real storage", Math.ceil(SEED_COUNT / 5)],
+  ["ALIGN BY TAGS", "real storage", Math.max(MIN_SEEDS, Math.ceil(SEED_COUNT / 5))],
   ["GROUP BY time()", "simple readers", Math.ceil(SEED_COUNT / 3)],
   ["GROUP BY time()", "real storage", Math.ceil(SEED_COUNT / 15)],
 ] as const)(
