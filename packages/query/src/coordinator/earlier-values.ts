@@ -4,7 +4,7 @@ import { TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
 import { columnAt, isPresent, type Point, timeAt, type Value, valueAs, valueAt } from "@ringtide/tsfile";
-import { matchKey } from "../expressions/matches.ts";
+import { columnIdOf } from "../expressions/matches.ts";
 import { TAKES_NULL } from "../expressions/nulls.ts";
 import type { LookBack, OperandColumn, RowColumn, Rows, RowsPlan } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
@@ -41,7 +41,7 @@ interface Search {
   point: Point | undefined;
 }
 
-/** The last non-null point of each column, by partition and by a name of the column. */
+/** The last non-null point of each column, by partition and by an id of the column. */
 type LastPoints = ReadonlyMap<string, ReadonlyMap<string, Point>>;
 
 /**
@@ -53,6 +53,7 @@ export class EarlierValues {
   readonly #lookBack: LookBack;
   readonly #plans: EarlierPlans;
   readonly #columns: readonly RowColumn[];
+  readonly #ids: readonly string[];
   readonly #floors: readonly bigint[];
   readonly #runPlan: RunPlan;
   readonly #windows: EarlierWindows;
@@ -68,6 +69,7 @@ export class EarlierValues {
     this.#lookBack = lookBack;
     this.#plans = new EarlierPlans(lookBack);
     this.#columns = columns;
+    this.#ids = columns.map(columnIdOf);
     this.#runPlan = runPlan;
     this.#windows = earlierWindowsOf(lookBack, query.options);
     this.#floors = fills.map((rule) =>
@@ -183,7 +185,7 @@ export class EarlierValues {
   async #readRows(searches: readonly Search[]): Promise<void> {
     const range = this.#nextRange(searches);
     const partitions = partitionsOf(searches);
-    const points = await this.#read((context) => this.#plans.rows(partitions, range, undefined, context), nameOf);
+    const points = await this.#read((context) => this.#plans.rows(partitions, range, undefined, context), columnIdOf);
     for (const search of searches) this.#advance(search, points, range.from);
   }
 
@@ -200,7 +202,7 @@ export class EarlierValues {
     const hull = windows.reduce(hullOf);
     const range = { from: later(hull.from, this.#lookBack.range.from), to: hull.to };
     const partitions = partitionsOf(Array.from(starts.keys()));
-    const points = await this.#read((context) => this.#plans.rows(partitions, range, windows, context), nameOf);
+    const points = await this.#read((context) => this.#plans.rows(partitions, range, windows, context), columnIdOf);
     for (const [search, start] of starts) this.#advance(search, points, start);
   }
 
@@ -229,7 +231,7 @@ export class EarlierValues {
 
   /** The request has read everything of the search from `start` on, but before that only parts, for other searches. */
   #advance(search: Search, points: LastPoints, start: bigint): void {
-    const point = points.get(search.partition)?.get(nameOf(this.#columns[search.position] as RowColumn));
+    const point = points.get(search.partition)?.get(this.#ids[search.position] as string);
     if (point !== undefined && point.time >= start)
       this.#complete(search, { time: this.#windows.labelAt(point.time), value: point.value });
     search.end = start - 1n;
@@ -294,11 +296,6 @@ function partitionsOf(searches: readonly Search[]): readonly string[] {
 
 function keyOf(column: RowColumn): string {
   return seriesOf(column)[0] as string;
-}
-
-/** A series below two paths of FROM has two columns with the same name. */
-function nameOf({ item, name, match }: RowColumn): string {
-  return `${item} ${name} ${matchKey(match)}`;
 }
 
 /** Returns the paths, measurements or level names that a column is computed from. */

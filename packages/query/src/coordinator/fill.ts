@@ -3,7 +3,7 @@ import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
 import type { Point, Value } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
-import { matchKey } from "../expressions/matches.ts";
+import { columnIdOf } from "../expressions/matches.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import {
   type FillStep,
@@ -291,10 +291,10 @@ class OutsideSearch {
       const asked = await this.#ask({ ...this.#source, range, windows: spec }, this.#filled.windowSteps ?? []);
       const rows = side === "before" ? asked.rows.toReversed() : asked.rows;
       // Series may have been created or dropped in the meantime, so match columns by key.
-      const places = new Map(asked.columns.map((column, at) => [filteredIdOf(column), at]));
+      const places = new Map(asked.columns.map((column, at) => [`${columnIdOf(column)} ${column.type}`, at]));
       for (const at of open) {
         const column = this.#filled.columns[at] as RowColumn;
-        const place = places.get(filteredIdOf(column)) ?? -1;
+        const place = places.get(`${columnIdOf(column)} ${column.type}`) ?? -1;
         const row = rows.find(({ values }) => (values[place] ?? null) !== null);
         const value = row?.values[place] ?? null;
         if (row !== undefined && value !== null) found[at] ??= { time: row.time, value };
@@ -328,11 +328,6 @@ function askOutside(query: QueryRun, source: Source, steps: readonly Step[], run
 
 function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
   return `${item} ${key}`;
-}
-
-/** A series below two paths of FROM has a column for each, and WHERE may pass other rows in them. */
-function filteredIdOf(column: RowColumn): string {
-  return `${idOf(column)} ${column.type} ${matchKey(column.match)}`;
 }
 
 function isWider(a: TimeRange, b: TimeRange): boolean {

@@ -17,7 +17,6 @@ import { joinsRows, operandsIn, seesEmptyRows } from "../expressions/operands.ts
 import { programOf } from "../expressions/program.ts";
 import { POINT_ITEM } from "../held-model.ts";
 import type { ComputedItem, ComputeStep, Match, RowColumn } from "../model.ts";
-import type { PartitionedBatch } from "../partitions.ts";
 import { COLUMN_BYTES } from "../series.ts";
 import type { Work } from "../work.ts";
 import { checkAlias } from "./columns.ts";
@@ -30,7 +29,7 @@ import {
   type ReadColumn,
   withFirstSeries,
 } from "./held/combinations.ts";
-import { MatchRows, onlyInRows, type RowKind } from "./match-rows.ts";
+import { isHeld, MatchRows, onlyInRows, type RowFilter, type RowKind } from "./match-rows.ts";
 import { windowEndsOf } from "./window-ends.ts";
 
 export interface ComputedColumn {
@@ -48,7 +47,7 @@ interface CompiledStep {
   /** The calls in these columns that depend on other rows. */
   readonly calls: readonly ChoiceCall[];
   /** Drops the rows that no column needs, and adds `flagCount` columns. Undefined if all columns see all rows. */
-  readonly filter: ((batches: AsyncIterable<ColumnBatch>) => AsyncGenerator<PartitionedBatch>) | undefined;
+  readonly filter: RowFilter | undefined;
   readonly flagCount: number;
 }
 
@@ -102,12 +101,9 @@ export async function compileStep(
     if (!isVoid || column.operands.every(({ at }) => at >= 0)) results.push(compiled);
   }
   const conditionOf = step.condition === undefined ? undefined : compiler.conditionOf.bind(compiler, step.condition);
-  // Held values would also show in the rows of a device that has no column.
-  const carriesValues = step.needsValue && step.ofPoints === true && inputs.some(isHeld);
   return {
     results,
-    filter:
-      hasCondition || rows.flagCount > 0 || carriesValues ? await rows.compile({ conditionOf, filter }) : undefined,
+    filter: await rows.compile({ conditionOf, filter }),
     conditions: compiler.conditions,
     calls: compiler.calls,
     flagCount: rows.flagCount,
@@ -144,10 +140,6 @@ function inEachMatch(
   const distinct = [...new Map(matches.map((match) => [matchKey(match), match])).values()];
   reserveColumns(Math.max(0, distinct.length - 1) * combinations.length, budget);
   return distinct.flatMap((match) => combinations.map((combination) => ({ ...combination, match })));
-}
-
-function isHeld({ pointsAt }: ReadColumn): boolean {
-  return pointsAt !== undefined;
 }
 
 /** Returns the rows that a column must be limited to, or undefined if it is null in all others anyway. */

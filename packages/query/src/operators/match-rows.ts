@@ -31,6 +31,8 @@ import { Parts } from "./parts.ts";
  */
 export type RowKind = "own" | "ownOrInterval" | "passing";
 
+export type RowFilter = (batches: AsyncIterable<ColumnBatch>) => AsyncGenerator<PartitionedBatch>;
+
 /** What decides the rows of one match. */
 interface MatchTest {
   readonly match: Match | undefined;
@@ -89,13 +91,14 @@ export class MatchRows {
     return flags[kind];
   }
 
-  /** Throws if a condition does not suit the types of a match. */
-  async compile({
-    conditionOf,
-    filter,
-  }: RowConditions): Promise<(batches: AsyncIterable<ColumnBatch>) => AsyncGenerator<PartitionedBatch>> {
+  /** Returns undefined if all columns see all rows. Throws if a condition does not suit the types of a match. */
+  async compile({ conditionOf, filter }: RowConditions): Promise<RowFilter | undefined> {
+    const { items, condition, needsSelectedValue, needsValue, ofPoints } = this.#step;
+    // Held values would also show in the rows of a device that has no column.
+    const dropsOtherDevices = needsValue && ofPoints === true && this.#inputs.some(isHeld);
+    if (conditionOf === undefined && filter === undefined && this.#flagCount === 0 && !dropsOtherDevices)
+      return undefined;
     if (this.#tests.size === 0) this.add(undefined);
-    const { items, condition, needsSelectedValue, ofPoints } = this.#step;
     const read = new Set(items.flatMap(({ operands }, item) => (item === condition ? [] : operands)));
     const index = new MatchIndex(this.#inputs);
     const conditions = new Map<ComputedMask, number>();
@@ -165,6 +168,10 @@ export class MatchRows {
     }
     return filterPartitions(this.#flagCount === 0 ? batch : partitioned(withColumns(batch, columns)), kept);
   }
+}
+
+export function isHeld({ pointsAt }: ReadColumn): boolean {
+  return pointsAt !== undefined;
 }
 
 function flagColumn(values: Uint8Array): Column {
