@@ -133,20 +133,23 @@ function randomCondition(
   const ofTime = timeCondition(dice, subject);
   if (dice.chance(timeShare)) return ofTime;
   const depth = dice.pick([1, 3]);
+  const isNegated = dice.chance(0.15);
   const condition = until(
     () =>
-      dice.chance(0.15)
+      isNegated
         ? negatedTest(dice, subject)
         : randomExpression(dice, ingredients(subject), { types: ["BOOLEAN"], depth }),
     (one) => isCondition(one) && hasFew(one),
   );
-  const full = isFull ? ofDevice(condition, dice.pick(subject.devices)) : condition;
+  // If a full path matches several series, one of them is enough for NOT.
+  const paths = isNegated ? subject.wildcards : subject.devices;
+  const full = isFull ? ofDevice(condition, dice.pick(paths)) : condition;
   if (dice.chance(0.7)) return full;
   const name = dice.pick(["and", "and", "or"] as const);
   return { kind: "call", function: name, typed: name, inputs: dice.shuffled([full, ofTime]) };
 }
 
-/** If the name matches several series, one of them is enough for NOT. Random expressions are rarely this simple. */
+/** Random expressions are rarely as simple as a negated comparison. */
 function negatedTest(dice: Dice, { measurements }: Subject): Expression {
   const series = columnOf(dice.pick(measurements[dice.pick(["INT32", "INT64", "DOUBLE"] as const)]));
   const limit: Expression = { kind: "constant", value: { kind: "integer", value: BigInt(dice.below(5)) } };
