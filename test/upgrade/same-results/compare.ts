@@ -104,18 +104,22 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
   return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
 }
 
-/** In the release, a text constant made `nullif` of a missing series TEXT, which numeric aggregates then refused. */
+/**
+ * In the release, a text constant made `nullif` of a missing series TEXT, which numeric aggregates then refused.
+ * It is now DOUBLE, or has the type of its cast.
+ */
 function differsOnlyInNullifType({ query, coordinator, expected, actual, upgraded }: Comparison): boolean {
   const wasRefused = /needs numbers: nullif\(.* is TEXT$/.test(expected.error?.message ?? "");
   if (wasRefused) return coordinator !== "released" && firstDifference(query, upgraded, actual) === undefined;
   const columns = expected.columns.map((column, at) => {
     const type = actual.columns[at]?.split(" ").at(-1);
-    return column.replace(/(?<=nullif\(.*) TEXT$/, ` ${type}`);
+    const isOfMissing = type === "DOUBLE" || new RegExp(`\\bcast\\(.*\\b${type}\\b`, "i").test(query.text);
+    return isOfMissing ? column.replace(/(?<=nullif\(.*) TEXT$/, ` ${type}`) : column;
   });
   return coordinator !== "released" && firstDifference(query, { ...expected, columns }, actual) === undefined;
 }
 
-/** It may skip blocks that the release decoded. The counts of rows are equal, and the caller compares the results as well. */
+/** A scan may skip blocks that the release decoded. The caller also compares the results. */
 function decodesFewerBlocks({ difference, expected, actual }: Comparison): boolean {
   const [before, now] = [blocksOf(expected), blocksOf(actual)];
   return difference.part === "blocks" && now.read > 0 && now.read < before.read && now.skipped >= before.skipped;
