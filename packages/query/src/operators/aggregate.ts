@@ -111,7 +111,9 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
 function checkOneDevice(columns: readonly RowColumn[], { oneDevice }: AggregateStep): void {
   if (oneDevice === undefined) return;
   const paths = fromPathsOf(columns);
-  if (oneDevice.isFiltered ? !hasSeveralMatches(columns) : paths.length <= 1) return;
+  // Several paths of FROM may match the same device.
+  const devices = columns.map(({ match }) => ({ match: levelMatch(match, (path) => path) }));
+  if (oneDevice.isFiltered ? !hasSeveralMatches(devices) : paths.length <= 1) return;
   const examples = paths.length > 1 ? `, such as ${paths[0]} and ${paths[1]}` : "";
   throw new RingtideError(
     "SQL_SEMANTIC",
