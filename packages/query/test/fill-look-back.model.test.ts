@@ -28,7 +28,12 @@ function randomSeries(dice: Dice): NaiveSeries[] {
 }
 
 const OF_ROWS = ["a, b", "*", "a + b, c", "coalesce(a, b), c", "CASE WHEN a IS NULL THEN 1 END, b", "nullif(a, 3), b"];
-const OF_SERIES = ["last_value(a), last_value(b)", "avg(a), count(b), max_time(c)", "stddev_pop(a), first_value(*)"];
+const OF_SERIES = [
+  "last_value(a), last_value(b)",
+  "avg(a), count(b), max_time(c)",
+  "stddev_pop(a), first_value(*)",
+  "avg(a), median(b)",
+];
 const OF_EXPRESSIONS = ["sum(a) + sum(b), min(c)", "sum(a * 2), max(b)", "var_samp(a)", "median(a), count_if(b > 2)"];
 const FILLS = ["previous", "previous", "previous, 8s", "previous, 300s", "previousUntilLast"];
 

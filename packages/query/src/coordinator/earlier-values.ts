@@ -4,7 +4,6 @@ import { TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
 import { columnAt, isPresent, type Point, timeAt, type Value, valueAs, valueAt } from "@ringtide/tsfile";
-import { columnIdOf } from "../expressions/matches.ts";
 import { TAKES_NULL } from "../expressions/nulls.ts";
 import type { LookBack, OperandColumn, RowColumn, Rows, RowsPlan } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
@@ -14,6 +13,7 @@ import { type EarlierWindows, earlierWindowsOf } from "../plan/earlier-windows.t
 import { EarlierPlans } from "../plan/look-back.ts";
 import type { PlanContext } from "../plan/select.ts";
 import { earlier, hullOf, later } from "../ranges.ts";
+import { columnIdOf, seriesOf } from "./column-ids.ts";
 import type { QueryRun } from "./reply.ts";
 
 type RunPlan = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
@@ -296,11 +296,6 @@ function partitionsOf(searches: readonly Search[]): readonly string[] {
 
 function keyOf(column: RowColumn): string {
   return seriesOf(column)[0] as string;
-}
-
-/** Returns the paths, measurements or level names that a column is computed from. */
-function seriesOf({ key, operands, source }: OperandColumn): readonly string[] {
-  return source === undefined && operands !== undefined ? operands.flatMap(seriesOf) : [source ?? key];
 }
 
 /** True if the column names only the first of its series, as an aggregate of an expression by level does. */

@@ -3,7 +3,6 @@ import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
 import type { Point, Value } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
-import { columnIdOf } from "../expressions/matches.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import {
   type FillStep,
@@ -33,6 +32,7 @@ import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
 import { findAgain } from "../plan/select.ts";
 import { windowRows } from "../plan/series.ts";
 import { ALL_TIMES, earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
+import { columnIdOf } from "./column-ids.ts";
 import { EarlierValues, WINDOW_BYTES } from "./earlier-values.ts";
 import { QueryRun } from "./reply.ts";
 

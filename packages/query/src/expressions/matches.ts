@@ -5,7 +5,7 @@
 
 import { isWildcard, nodesOf, PathPattern } from "@ringtide/common";
 import { nodesOfTarget } from "@ringtide/sql";
-import type { Match, RowColumn } from "../model.ts";
+import type { Match } from "../model.ts";
 
 export interface Matched {
   readonly match?: Match | undefined;
@@ -102,14 +102,6 @@ export function fromPathsOf(columns: readonly Matched[]): readonly string[] {
 /** Returns a text that is equal for equal matches. */
 export function matchKey(match: Match | undefined): string {
   return match === undefined ? "" : JSON.stringify([...match].sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-/**
- * Identifies a column in another run of its statement. A series below two paths of FROM has a column for each, and WHERE
- * may pass other rows in them.
- */
-export function columnIdOf({ item, key, match }: RowColumn): string {
-  return `${item} ${key} ${matchKey(match)}`;
 }
 
 export function hasSeveralMatches(columns: readonly Matched[]): boolean {
