@@ -188,6 +188,11 @@ export class HeldModel {
     return intersection(intersection(window, this.#query.range), { from: ALL_TIME.from, to });
   }
 
+  /** The terms of an integral grow with the time between points. They may cancel, but their rounding does not. */
+  scaleOf({ aggregate }: Item): number {
+    return aggregate === "integral" ? Math.max(1, this.#seconds({ from: 0n, to: this.#plant.unit })) : 1;
+  }
+
   /** Divides last, because the rounding of seconds would dominate a sum whose large terms cancel. */
   #area(intervals: readonly Weighted[]): number {
     return sum(intervals.map(({ value, ticks }) => value * ticks)) / Number(TICKS_PER_SECOND[this.#plant.precision]);

@@ -17,6 +17,8 @@ import { type Machine, type Plant, sortedTimes } from "./random-plant.ts";
 export interface HeldRow {
   readonly time: bigint | undefined;
   readonly values: readonly (Value | null)[];
+  /** In an expected row, the scale of the terms that each value adds up. It is 1 by default. */
+  readonly scales?: readonly number[];
 }
 
 interface Column {
@@ -80,9 +82,10 @@ function partitionRows(
       if (values.some((value) => value !== null)) rows.push({ time, values: [...keys, ...values] });
     }
   } else {
+    const scales = [...keys.map(() => 1), ...columns.map(({ item }) => model.scaleOf(item))];
     for (const window of query.windows?.list ?? [{ ...ALL_TIME, time: undefined }]) {
       const values = columns.map((column) => model.aggregate(column.machines, column.item, window));
-      rows.push({ time: window.time, values: [...keys, ...values] });
+      rows.push({ time: window.time, values: [...keys, ...values], scales });
     }
   }
   return query.descending ? rows.reverse() : rows;
@@ -125,15 +128,15 @@ function normalized(query: HeldQuery, rows: readonly HeldRow[]): readonly HeldRo
   return [...sets.values()].filter((set) => set.some(hasValue)).flat();
 }
 
-export function isClose(a: Cell, b: Cell): boolean {
+export function isClose(a: Cell, b: Cell, scale = 1): boolean {
   if (typeof a !== "number" || typeof b !== "number") return a === b;
   // A mean of values with both signs may be 0 except for rounding.
-  return Math.abs(a - b) <= 1e-12 * Math.abs(b) + 1e-13;
+  return Math.abs(a - b) <= 1e-12 * Math.abs(b) + 1e-13 * scale;
 }
 
 function isSameRow(a: HeldRow | undefined, b: HeldRow | undefined): boolean {
   if (a === undefined || b === undefined || a.time !== b.time || a.values.length !== b.values.length) return false;
-  return a.values.every((value, at) => isClose(cellOf(value), cellOf(b.values[at] ?? null)));
+  return a.values.every((value, at) => isClose(cellOf(value), cellOf(b.values[at] ?? null), b.scales?.[at]));
 }
 
 /** Describes the first row that differs, if there is one. */
