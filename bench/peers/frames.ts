@@ -19,6 +19,7 @@ import { loadAverage } from "../support/usage.ts";
 const { values: flags } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
+    json: { type: "boolean", default: false },
     points: { type: "string", default: "1e7" },
     questdb: { type: "string" },
     turns: { type: "string", default: "5" },
@@ -58,7 +59,9 @@ const run = async (directory: string): Promise<void> => {
   database.close();
   console.log(`QuestDB ${installed.version}, machine load ${loadAverage()}`);
   const figures = JSON.parse(await python("read", urls)) as readonly Figure[];
-  printFigures(installed.peer.title, figures.map(compare));
+  const compared = figures.map(compare);
+  printFigures(installed.peer.title, compared);
+  if (flags.json) console.log(JSON.stringify(compared));
 };
 await inRunDirectory(flags.dir, run, async () => {
   await processes.end();

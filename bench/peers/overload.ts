@@ -1,6 +1,6 @@
 /**
  * Measures each system's peak rate for line protocol, and then offers multiples of it from many senders that time out and
- * retry. Exits with 1 if this build misses a target.
+ * retry. Without `--json`, it exits with 1 if this build misses a target.
  */
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -155,6 +155,6 @@ for (const contender of contenders) {
 }
 for (const target of new Set(results["Ringtide"]?.flatMap(missedTargets))) {
   console.error(`MISSED: ${target}`);
-  process.exitCode = 1;
+  if (!flags.json) process.exitCode = 1;
 }
 if (flags.json) console.log(JSON.stringify({ ...header, factors, senders, lines, nodes, results }));

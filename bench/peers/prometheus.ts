@@ -1,6 +1,6 @@
 /**
  * Sends the same requests of Prometheus's remote write to one node and to VictoriaMetrics, in turns, and compares their
- * CPU time and memory. Exits with 1 if a sample costs the node more CPU time.
+ * CPU time and memory. Without `--json`, it exits with 1 if a sample costs the node more CPU time.
  */
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -137,6 +137,6 @@ const medians = printRounds("remote write", LABELS, columns, columns.length - 1)
 const [own = 0, peer = own] = Object.values(medians).map(({ microsPerSample }) => microsPerSample);
 if (own > peer) {
   console.error("MISSED: a sample costs more CPU time than in VictoriaMetrics");
-  process.exitCode = 1;
+  if (!flags.json) process.exitCode = 1;
 }
 if (flags.json) console.log(JSON.stringify(medians));

@@ -50,6 +50,14 @@ export const PARTS: readonly Part[] = [
     trial: "--seconds 5 --fault pause",
     peers: ["etcd"],
   },
+  {
+    name: "prometheus",
+    command: "bench prometheus --scrapes 6",
+    trial: "--series 4000 --turns 1",
+    peers: ["victoria-metrics"],
+  },
+  { name: "frames", command: "bench frames --turns 9", trial: "--points 1e6 --turns 1", peers: ["questdb"] },
+  { name: "overload", command: "bench overload", trial: "--seconds 2", peers: ["influxdb", "victoria-metrics"] },
   { name: "protocols", command: "bench protocols --only devices,rows,single", trial: FEW_ROUNDS },
   {
     name: "history",

@@ -121,7 +121,8 @@ def read():
         for _, run in sides * WARM_UP_READS:
             run()
         rounds = [{side: run() for side, run in sides[:: 1 - turn % 2 * 2]} for turn in range(int(turns))]
-        figures.append({"name": f"{library}, ms (QuestDB: {fastest})", "isBetter": "lower", "turns": rounds})
+        say(f"QuestDB, {library}: the fastest is {fastest}")
+        figures.append({"name": f"{library}, ms", "isBetter": "lower", "turns": rounds})
     say("every frame has the values and nulls that were written, and Ringtide's have their types")
     print(json.dumps(figures))
 

@@ -33,6 +33,13 @@ const FLEET_QUERIES = [
   "groupby-orderby-limit",
 ];
 
+const REMOTE_WRITE = {
+  microsPerSample: "CPU µs per later sample",
+  microsPerSeries: "CPU µs per new series",
+  microsOverall: "CPU µs per sample, with the new series",
+  peakMb: "peak memory, MiB",
+};
+
 const SENDERS = {
   library: "client library",
   "raw-tablets": "client library, `rawTabletFromArrays`",
@@ -207,6 +214,42 @@ function influxQl(run: Published): string {
   return table(["4,000 hosts, CPU ms, first / warm", "Ringtide", "InfluxDB"], rows);
 }
 
+function prometheus(run: Published): string {
+  const of = (figure: string) =>
+    ranked(
+      "lowest",
+      ["Ringtide", "VictoriaMetrics"].map((system) => figureOf(run, "prometheus", system, figure)),
+    );
+  return table(["", "Ringtide", "VictoriaMetrics"], rowsOf(REMOTE_WRITE, of));
+}
+
+function frames(run: Published): string {
+  const rows = ["pandas", "Polars"].map((library) => {
+    const of = (...path: readonly string[]) => figureOf(run, "frames", `${library}, ms`, ...path);
+    const ratios = ["min", "median", "max"].map((round) => of("ratio", round));
+    return [library, ...ranked("lowest", [of("ours", "median"), of("theirs", "median")]), joined(ratios)];
+  });
+  return table(["ms", "Ringtide", "QuestDB", "Ringtide's relative speed: worst / median / best round"], rows);
+}
+
+function overload(run: Published): string {
+  const systems = SYSTEMS.filter((system) => system !== "QuestDB");
+  const row = (label: string, figure: string, loads: readonly number[]) => [
+    label,
+    ...systems.map((system) => joined(loads.map((load) => figureOf(run, "overload", "results", system, load, figure)))),
+  ];
+  return table(
+    ["", ...systems],
+    [
+      row("peak, M points/s", "peakMillions", [0]),
+      row("acknowledged, % of the peak", "percentOfPeak", [0, 1]),
+      row("slowest probe, ms", "probeMs", [0, 1]),
+      row("median latency before, ms", "beforeMs", [0]),
+      row("median latency 5 s afterward, ms", "afterMs", [0, 1]),
+    ],
+  );
+}
+
 function protocols(run: Published): string {
   const cellOf = (shape: string, sender: string) =>
     shape === "devices" && FOR_ONE_DEVICE.includes(sender)
@@ -330,6 +373,6 @@ function sync(run: Published): string {
 
 export const TABLES: Readonly<Record<string, (run: Published) => string>> = {
   ...{ run: theRun, ingest, tablets, rows: singleRows, lines, fleet, influxql: influxQl, protocols, history },
-  ...{ failover, threads, encodings, memory, sync },
+  ...{ prometheus, frames, overload, failover, threads, encodings, memory, sync },
   "failover-held": heldFaults,
 };
