@@ -280,7 +280,8 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     const type = read[0]?.type ?? DataType.TEXT;
     const operands = read.flatMap((column) => column.operands ?? []);
     const column = { name: key, key, aggregate: undefined, item: WHOLE, type, operands, prefix };
-    return { column: { ...column, match: jointMatch(read) }, inputs: read.map(({ at }) => at), parameters };
+    const isMissing = read[0]?.isMissing === true;
+    return { column: { ...column, isMissing, match: jointMatch(read) }, inputs: read.map(({ at }) => at), parameters };
   });
 }
 
@@ -420,7 +421,7 @@ export function aggregateLevels(
   );
   const withName = (column: RowColumn): RowColumn => {
     const { item, key } = column;
-    const called = items[item]?.called;
+    const { name, called } = items[item] as AggregateOfComputed;
     const input = firstInputs.get(`${item} ${key}`) as RowColumn;
     const series = taggedOf(input);
     // GROUP BY TAGS names a column by its measurement, and takes the tag values from one of its series.
@@ -429,7 +430,8 @@ export function aggregateLevels(
     const path = sourceOfColumn(input);
     const source = path === undefined ? key : nameAtLevel(named, item, levelOfPath(path, levels));
     const match = levelMatch(input.match, (device) => levelOfDevice(device, levels));
-    return { ...column, source, match, name: `${called}(${key})` };
+    const isMissing = input.isMissing === true && entryOf(name).result === "input";
+    return { ...column, source, match, isMissing, name: `${called}(${key})` };
   };
   return { ...rows, columns: columns.map(withName), batches };
 }
@@ -443,11 +445,14 @@ function* argumentsOfLevels(
   const fullKeys = argumentsOf(aggregate, columns).map(({ column }) => column.key);
   const all = argumentsOf(aggregate, renamed);
   const withSeries = new Set(all.flatMap(({ column }) => (lacksAllOperands(column) ? [] : column.key)));
+  const withType = new Set(all.flatMap(({ column }) => (column.isMissing === true ? [] : column.key)));
   const seen = new Set<string | undefined>();
   for (const [at, argument] of all.entries()) {
     // Several paths of FROM may match the same series.
     if (seen.has(fullKeys[at])) continue;
     seen.add(fullKeys[at]);
+    // A missing series must not change the type of its level.
+    if (argument.column.isMissing === true && withType.has(argument.column.key)) continue;
     // A device without any of the series joins a level that has them, but adds no column.
     if (withSeries.has(argument.column.key)) yield argument;
   }
