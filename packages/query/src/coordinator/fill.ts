@@ -1,7 +1,7 @@
 import { hasWildcard } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
-import type { Point, Value } from "@ringtide/tsfile";
+import { commonType, type Point, type Value, valueAs } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import {
@@ -290,14 +290,15 @@ class OutsideSearch {
       });
       const asked = await this.#ask({ ...this.#source, range, windows: spec }, this.#filled.windowSteps ?? []);
       const rows = side === "before" ? asked.rows.toReversed() : asked.rows;
-      // Series may have been created or dropped in the meantime, so match columns by key.
-      const places = new Map(asked.columns.map((column, at) => [`${columnIdOf(column)} ${column.type}`, at]));
+      // Series may have been created or dropped in the meantime, so match columns by id.
+      const places = new Map(asked.columns.map((column, at) => [columnIdOf(column), at]));
       for (const at of open) {
         const column = this.#filled.columns[at] as RowColumn;
-        const place = places.get(`${columnIdOf(column)} ${column.type}`) ?? -1;
+        const place = places.get(columnIdOf(column)) ?? -1;
+        if (!fitsInto(asked.columns[place], column)) continue;
         const row = rows.find(({ values }) => (values[place] ?? null) !== null);
         const value = row?.values[place] ?? null;
-        if (row !== undefined && value !== null) found[at] ??= { time: row.time, value };
+        if (row !== undefined && value !== null) found[at] ??= { time: row.time, value: valueAs(value, column.type) };
       }
     }
   }
@@ -328,6 +329,11 @@ function askOutside(query: QueryRun, source: Source, steps: readonly Step[], run
 
 function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
   return `${item} ${key}`;
+}
+
+/** A column that devices share may have a wider type than the series of one. A recreated series may have any type. */
+function fitsInto(found: RowColumn | undefined, { type }: RowColumn): boolean {
+  return found !== undefined && commonType(found.type, type) === type;
 }
 
 function isWider(a: TimeRange, b: TimeRange): boolean {
@@ -417,12 +423,13 @@ async function lastPoints(
   const count = source.items.length;
   const items = [...source.items, ...source.items.map((item) => ({ ...item, aggregate: "max_time" }) as const)];
   const found = await askOutside(query, { ...source, items, range, windows: undefined }, [], runPlan);
-  const places = new Map(found.columns.map((column, at) => [`${idOf(column)} ${column.type}`, at]));
+  const places = new Map(found.columns.map((column, at) => [idOf(column), at]));
   const times = new Map(found.columns.map((column, at) => [idOf(column), found.rows[0]?.values[at]]));
   return columns.map((column) => {
-    // The series may have been recreated with another type in the meantime.
-    const value = found.rows[0]?.values[places.get(`${idOf(column)} ${column.type}`) ?? -1] ?? null;
+    const place = places.get(idOf(column)) ?? -1;
+    if (!fitsInto(found.columns[place], column)) return undefined;
+    const value = found.rows[0]?.values[place] ?? null;
     const time = times.get(idOf({ ...column, item: column.item + count }));
-    return value === null || typeof time !== "bigint" ? undefined : { time, value };
+    return value === null || typeof time !== "bigint" ? undefined : { time, value: valueAs(value, column.type) };
   });
 }

@@ -84,7 +84,9 @@ export class EarlierPlans {
     context: PlanContext,
   ): RowsPlan {
     const { columnLimit, columnOffset, ...select } = this.#narrowed(partitions, range);
-    const all = { ...select, descending: false, offset: 0, limit: undefined };
+    // Columns that the statement itself lacks would count for its aliases, and join its levels.
+    const { keepsMissing } = select.shape === "columns" || select.shape === "pivot" ? this.#select : select;
+    const all = { ...select, keepsMissing, descending: false, offset: 0, limit: undefined };
     if (windows === undefined) return planUntilFill(all, context);
     const firsts = windows.map(({ from }) => from);
     const listed = { kind: "listed", firsts, lasts: windows.map(({ to }) => to), labels: firsts } as const;
