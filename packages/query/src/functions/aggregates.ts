@@ -4,6 +4,7 @@ import type { AggregateName } from "@ringtide/sql";
 import {
   type Column,
   columnFromValues,
+  commonType,
   DataType,
   hasBit,
   rowNumbers,
@@ -149,7 +150,8 @@ export function accumulate(
 ): Finish {
   const aggregate = AGGREGATES[name];
   if ("accumulate" in aggregate) return aggregate.accumulate(input);
-  const call = { type: storedType(input.type), parameters: parameters ?? new Map<string, string>() };
+  const inputType = others.reduce((known, { type }) => commonType(known, type) ?? known, input.type);
+  const call = { type: storedType(inputType), parameters: parameters ?? new Map<string, string>() };
   const key = JSON.stringify([name, call.type, ...call.parameters]);
   const create = (): ObjectAccumulator =>
     new ObjectAccumulator((hold) => aggregate.create({ ...call, hold }), input.hold);

@@ -9,6 +9,7 @@ import {
   isPresent,
   type SeriesType,
   type Value,
+  valueAs,
   valueAt,
 } from "@ringtide/tsfile";
 import { INTEGRAL_RULE } from "../held-model.ts";
@@ -95,12 +96,12 @@ export class ObjectAccumulator implements Accumulator {
   finish(cells: Uint32Array, type: SeriesType, others: readonly ObjectAccumulator[]): Column {
     const empty = this.#create(() => undefined);
     const values = Array.from(cells, (cell) =>
-      others.length === 0 ? (this.#objects[cell] ?? empty).value() : this.#mergedValue(cell, others),
+      others.length === 0 ? (this.#objects[cell] ?? empty).value() : this.#mergedValue(cell, type, others),
     );
     return columnFromValues(type, values);
   }
 
-  #mergedValue(cell: number, others: readonly ObjectAccumulator[]): Value | undefined {
+  #mergedValue(cell: number, type: SeriesType, others: readonly ObjectAccumulator[]): Value | undefined {
     let bufferedBytes = 0;
     const merged = this.#create((bytes, advice) => {
       bufferedBytes += bytes;
@@ -111,7 +112,8 @@ export class ObjectAccumulator implements Accumulator {
       if (object !== undefined) merged.merge(object);
     }
     this.#hold(-bufferedBytes);
-    return merged.value();
+    const value = merged.value();
+    return value === undefined ? undefined : valueAs(value, type);
   }
 }
 

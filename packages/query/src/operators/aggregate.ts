@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { entryOf, nodesOfTarget, type RowWindows, resultTypeOf } from "@ringtide/sql";
-import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
+import { commonType, DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
 import { fromPathsOf, hasSeveralMatches, jointMatch, levelMatch } from "../expressions/matches.ts";
@@ -280,7 +280,7 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     const type = read[0]?.type ?? DataType.TEXT;
     const operands = read.flatMap((column) => column.operands ?? []);
     const column = { name: key, key, aggregate: undefined, item: WHOLE, type, operands, prefix };
-    const isMissing = read[0]?.isMissing === true;
+    const isMissing = read.some((one) => one.isMissing === true);
     return { column: { ...column, isMissing, match: jointMatch(read) }, inputs: read.map(({ at }) => at), parameters };
   });
 }
@@ -353,14 +353,16 @@ function seriesOutputs(
     isByLevel && needsAllPoints(column.name) ? columnKey(column.item, column.name, argumentOf(column).key) : at,
   );
   return Array.from(groups.values(), ([first, ...others]): Output => {
-    const { name, item, type } = first as AggregateColumn;
+    const { name, item, type: firstType } = first as AggregateColumn;
     const { key, inputs, parameters } = argumentOf(first as AggregateColumn);
-    const mixed = name === "percentile" ? others.find((other) => other.type !== type) : undefined;
-    if (mixed !== undefined)
+    const type = others.reduce((known, { type: other }) => {
+      const common = name === "percentile" && other !== known ? undefined : commonType(known, other);
+      if (common !== undefined) return common;
       throw new RingtideError(
         "SQL_SEMANTIC",
-        `${name}(${key}) would mix ${typeName(type)} and ${typeName(mixed.type)} series`,
+        `${name}(${key}) would mix ${typeName(known)} and ${typeName(other)} series`,
       );
+    }, firstType);
     return {
       column: { name: key, aggregate: name, item, type, key },
       call: { name, type, inputs, parameters, otherSeries: others.map((other) => argumentOf(other).inputs) },
