@@ -87,7 +87,7 @@ async function story(
   clusters.startSenders();
   const sessions = { source: await open(source), target: await open(target) };
   // On a full disk, the oldest rows are deleted before they are sent.
-  const isRoomy = coverage.get("fault: disk full") === 0;
+  const isRoomy = coverage.get("fault: disk full") + coverage.get("fault: disk full in a transfer") === 0;
   const missing = async () =>
     (await archiveDifference(sessions, clusters)) ??
     (isRoomy ? kept.missing({ session: sessions.target }, targetPath) : undefined);
