@@ -137,9 +137,11 @@ export function hangsOnDigits(expected: Answer, asked: Asked): boolean {
     hasSums = true;
     return sum + size * ALLOWED_ERROR * (2 * dice.next() - 1);
   };
-  return Array.from({ length: TRIES }).some((_, tried) => {
+  // Random errors never make two sums equal that differ in their last digits.
+  const rounded: Nearly = (sum) => Number(sum.toPrecision(13));
+  return [...Array.from({ length: TRIES }, () => nearly), rounded].some((changed, tried) => {
     if (tried > 0 && !hasSums) return false;
-    const other = answerWith(asked, nearly);
+    const other = answerWith(asked, changed);
     return typeof other !== "string" && differenceBetween(other, expected) !== undefined;
   });
 }
