@@ -112,8 +112,8 @@ function checkOneDevice(columns: readonly RowColumn[], { oneDevice }: AggregateS
   if (oneDevice === undefined) return;
   const paths = fromPathsOf(columns);
   // Several paths of FROM may match the same device.
-  const devices = columns.map(({ match }) => ({ match: levelMatch(match, (path) => path) }));
-  if (oneDevice.isFiltered ? !hasSeveralMatches(devices) : paths.length <= 1) return;
+  const deviceOf = ({ match }: RowColumn) => ({ match: levelMatch(match, (path) => path) });
+  if (oneDevice.isFiltered ? !hasSeveralMatches(columns.map(deviceOf)) : paths.length <= 1) return;
   const examples = paths.length > 1 ? `, such as ${paths[0]} and ${paths[1]}` : "";
   throw new RingtideError(
     "SQL_SEMANTIC",
