@@ -99,6 +99,12 @@ export function fromPathsOf(columns: readonly Matched[]): readonly string[] {
   return [...new Set(columns.flatMap(({ match }) => match?.get(FROM_PATH) ?? []))];
 }
 
+/** True if the path that FROM stands for has more nodes in `column` than in `other`. */
+export function hasLongerFromPath(column: Matched, other: Matched): boolean {
+  const lengthOf = ({ match }: Matched): number => nodesOf(match?.get(FROM_PATH) ?? "root").length;
+  return lengthOf(column) > lengthOf(other);
+}
+
 /** Returns a text that is equal for equal matches. */
 export function matchKey(match: Match | undefined): string {
   return match === undefined ? "" : JSON.stringify([...match].sort(([a], [b]) => (a < b ? -1 : 1)));

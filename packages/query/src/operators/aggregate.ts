@@ -1,9 +1,9 @@
 import { RingtideError } from "@ringtide/common";
 import { entryOf, nodesOfTarget, type RowWindows, resultTypeOf } from "@ringtide/sql";
-import { commonType, DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
+import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
-import { fromPathsOf, hasSeveralMatches, jointMatch, levelMatch } from "../expressions/matches.ts";
+import { fromPathsOf, hasLongerFromPath, hasSeveralMatches, jointMatch, levelMatch } from "../expressions/matches.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
@@ -35,6 +35,7 @@ import {
   levelOfDevice,
   seriesKey,
 } from "./aggregate-columns.ts";
+import { combinedType } from "./common-type.ts";
 import { type Combination, operandCombinations } from "./computed-columns.ts";
 import type { StepContext } from "./context.ts";
 import { lacksAllOperands, type ReadColumn } from "./held/combinations.ts";
@@ -355,14 +356,10 @@ function seriesOutputs(
   return Array.from(groups.values(), ([first, ...others]): Output => {
     const { name, item, type: firstType } = first as AggregateColumn;
     const { key, inputs, parameters } = argumentOf(first as AggregateColumn);
-    const type = others.reduce((known, { type: other }) => {
-      const common = name === "percentile" && other !== known ? undefined : commonType(known, other);
-      if (common !== undefined) return common;
-      throw new RingtideError(
-        "SQL_SEMANTIC",
-        `${name}(${key}) would mix ${typeName(known)} and ${typeName(other)} series`,
-      );
-    }, firstType);
+    const type = others.reduce(
+      (known, other) => combinedType(`${name}(${key})`, known, other.type, name === "percentile"),
+      firstType,
+    );
     return {
       column: { name: key, aggregate: name, item, type, key },
       call: { name, type, inputs, parameters, otherSeries: others.map((other) => argumentOf(other).inputs) },
@@ -405,13 +402,14 @@ export function aggregateLevels(
     }),
   };
   const all: SeriesArgument[] = [];
-  /** The first input of each result column. */
+  /** For each result column, the first of its inputs with the longest path of FROM. */
   const firstInputs = new Map<string, RowColumn>();
   for (const [item, aggregate] of items.entries()) {
     for (const { column, inputs, parameters } of argumentsOfLevels(aggregate, rows.columns, read)) {
       const key = nameAtLevel(named, item, column.key);
       all.push({ series: asSeries(column, item), key, inputs, parameters });
-      if (!firstInputs.has(`${item} ${key}`)) firstInputs.set(`${item} ${key}`, column);
+      const known = firstInputs.get(`${item} ${key}`);
+      if (known === undefined || hasLongerFromPath(column, known)) firstInputs.set(`${item} ${key}`, column);
     }
   }
   const functions = items.map(({ name }, item) => ({ name, pattern: item, item }));
@@ -448,11 +446,13 @@ function* argumentsOfLevels(
   const all = argumentsOf(aggregate, renamed);
   const withSeries = new Set(all.flatMap(({ column }) => (lacksAllOperands(column) ? [] : column.key)));
   const withType = new Set(all.flatMap(({ column }) => (column.isMissing === true ? [] : column.key)));
-  const seen = new Set<string | undefined>();
+  // A series below several paths of FROM belongs to the longest, as it does if they are the matches of one pattern.
+  const distinct = new Map<string | undefined, Argument>();
   for (const [at, argument] of all.entries()) {
-    // Several paths of FROM may match the same series.
-    if (seen.has(fullKeys[at])) continue;
-    seen.add(fullKeys[at]);
+    const known = distinct.get(fullKeys[at]);
+    if (known === undefined || hasLongerFromPath(argument.column, known.column)) distinct.set(fullKeys[at], argument);
+  }
+  for (const argument of distinct.values()) {
     // A missing series must not change the type of its level.
     if (argument.column.isMissing === true && withType.has(argument.column.key)) continue;
     // A device without any of the series joins a level that has them, but adds no column.

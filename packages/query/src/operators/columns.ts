@@ -9,7 +9,7 @@ import {
   SeriesType,
   selectFromBlock,
 } from "@ringtide/tsfile";
-import { levelMatch, matcherOf } from "../expressions/matches.ts";
+import { hasLongerFromPath, levelMatch, matcherOf, spansDevices } from "../expressions/matches.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import {
   FILTER_ITEM,
@@ -124,7 +124,7 @@ interface Place {
   readonly match: Match | undefined;
 }
 
-/** Lists the columns of an item. With GROUP BY LEVEL, each level name appears once. */
+/** Lists the columns of an item. With GROUP BY LEVEL, each level name appears once, for its longest path of FROM. */
 function placesIn(
   { source, found }: StepContext,
   item: number,
@@ -134,6 +134,7 @@ function placesIn(
   const levelMatches = new Map<string, Match | undefined>();
   const { patterns = [], text = "" } = source.items[item] ?? {};
   const hasSeries = patterns.some((pattern) => (found[pattern]?.length ?? 0) > 0);
+  const depthsMayDiffer = spansDevices(text);
   for (const [prefix, pattern] of patterns.entries()) {
     const matchOf = matcherFor(source, prefix, text);
     if (source.keepsMissing === true && found[pattern]?.length === 0) {
@@ -148,11 +149,10 @@ function placesIn(
         continue;
       }
       const name = nameAtLevel(source, item, seriesKey(series, levels));
-      if (levelMatches.has(name)) continue;
-      levelMatches.set(
-        name,
-        levelMatch(matchOf(series), (path) => levelOfDevice(path, levels)),
-      );
+      const isKnown = levelMatches.has(name);
+      if (isKnown && !depthsMayDiffer) continue;
+      const match = levelMatch(matchOf(series), (path) => levelOfDevice(path, levels));
+      if (!isKnown || hasLongerFromPath({ match }, { match: levelMatches.get(name) })) levelMatches.set(name, match);
     }
   }
   if (levelMatches.size === 0) return places;

@@ -2,6 +2,7 @@ import { listed, RingtideError } from "@ringtide/common";
 import type { FunctionName } from "@ringtide/sql";
 import {
   type Column,
+  commonType,
   computeStatistics,
   DataType,
   exactValue,
@@ -9,6 +10,7 @@ import {
   largeIntegerOf,
   mayBeRounded,
   type SeriesType,
+  typeName,
 } from "@ringtide/tsfile";
 import type { Findings } from "../findings.ts";
 import type { Source } from "../model.ts";
@@ -32,6 +34,13 @@ export interface RoundingContext {
 }
 
 type SharedColumn = { readonly type: SeriesType } & ({ readonly key: string } | { readonly measurement: string });
+
+/** Returns the type of the column `name`, which combines series. With `mustBeEqual`, numbers have no common type. */
+export function combinedType(name: string, known: SeriesType, other: SeriesType, mustBeEqual = false): SeriesType {
+  const type = mustBeEqual && known !== other ? undefined : commonType(known, other);
+  if (type !== undefined) return type;
+  throw new RingtideError("SQL_SEMANTIC", `${name} would mix ${typeName(known)} and ${typeName(other)} series`);
+}
 
 /** Call it before values are converted for a shared column. Afterward, a rounded integer looks like a stored DOUBLE. */
 export function recordLargeIntegers(values: Column, column: SharedColumn | undefined, findings: Findings): void {

@@ -1,12 +1,12 @@
-import { assert, RingtideError } from "@ringtide/common";
+import { assert } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import { type Column, type ColumnBatch, columnAt, commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import type { DialectRules } from "../api.ts";
 import { finishPartials, mergePartials, partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
-import { checkParts, type RoundingContext, recordLargeIntegers } from "./common-type.ts";
+import { checkParts, combinedType, type RoundingContext, recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 
 /** A column that is merged from partial results of several series, or of several groups. */
@@ -28,13 +28,7 @@ export function levelColumns(columns: readonly KeyedColumn[]): LevelColumn[] {
       merged.set(key, { column, sources: [at] });
       return;
     }
-    const type = commonType(known.column.type, column.type);
-    if (type === undefined) {
-      throw new RingtideError(
-        "SQL_SEMANTIC",
-        `${column.aggregate}(${column.key}) would mix ${typeName(known.column.type)} and ${typeName(column.type)} series`,
-      );
-    }
+    const type = combinedType(`${column.aggregate}(${column.key})`, known.column.type, column.type);
     if (type !== known.column.type) known.column = { ...known.column, type };
     known.sources.push(at);
   });

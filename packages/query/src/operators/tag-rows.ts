@@ -1,15 +1,4 @@
-import { RingtideError } from "@ringtide/common";
-import {
-  type ColumnBatch,
-  columnAt,
-  columnFromValues,
-  commonType,
-  DataType,
-  takeRows,
-  typeName,
-  valueAs,
-  valueAt,
-} from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, columnFromValues, DataType, takeRows, valueAs, valueAt } from "@ringtide/tsfile";
 import type { DialectRules, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
@@ -17,7 +6,7 @@ import { type PlannedItem, type RowColumn, type Rows, type TagsStep, WHOLE } fro
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
-import { recordLargeIntegers } from "./common-type.ts";
+import { combinedType, recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 
@@ -43,11 +32,7 @@ export class TagColumns {
     const id = `${column.item} ${column.key}`;
     const at = this.#positions.get(id) ?? this.aggregates.length;
     const known = this.aggregates[at] ?? { ...column, name: this.#step.aliases[column.item] ?? column.name };
-    const type = commonType(known.type, column.type);
-    if (type === undefined) {
-      const types = `${typeName(known.type)} and ${typeName(column.type)}`;
-      throw new RingtideError("SQL_SEMANTIC", `${column.name} would mix ${types} series`);
-    }
+    const type = combinedType(column.name, known.type, column.type);
     this.#positions.set(id, at);
     this.aggregates[at] = { ...known, type };
     return at;

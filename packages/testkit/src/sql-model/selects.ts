@@ -385,8 +385,9 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
   // `count(*)` and `count(s)` have columns with the same name, but different series where `s` is an alias.
   const mark = seriesTexts(call).some((text) => text.endsWith("*")) ? NO_ALIAS : "";
   return Array.from(joined, ([path, same]) => {
-    const distinct = [...new Map(same.map((one) => [one.inputs.flat().flatMap(seriesTexts).join(), one])).values()];
-    const match = pathOfMatch(same[0]?.scope);
+    const bySeries = Map.groupBy(same, (one) => one.inputs.flat().flatMap(seriesTexts).join());
+    const distinct = Array.from(bySeries.values(), withLongestMatch);
+    const match = pathOfMatch(withLongestMatch(distinct).scope);
     return {
       call,
       prefix: 0,
@@ -396,6 +397,11 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
       matches: distinct.flatMap(({ matches }) => matches),
     };
   });
+}
+
+function withLongestMatch(aggregates: readonly MatchedAggregate[]): MatchedAggregate {
+  const lengthOf = ({ scope }: MatchedAggregate): number => nodesOf(pathOfMatch(scope) ?? "root").length;
+  return aggregates.reduce((longest, one) => (lengthOf(one) > lengthOf(longest) ? one : longest));
 }
 
 function plainJson(_: string, value: unknown): unknown {
