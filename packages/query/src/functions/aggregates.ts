@@ -4,7 +4,6 @@ import type { AggregateName } from "@ringtide/sql";
 import {
   type Column,
   columnFromValues,
-  commonType,
   DataType,
   hasBit,
   rowNumbers,
@@ -121,7 +120,7 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
   increase: selfMerging(sum("sum")),
   consumption: selfMerging(sum("sum")),
   rate: selfMerging(sum("sum")),
-  mode: { create: ({ type, hold }) => new ValueCounts(type, hold) },
+  mode: { create: ({ type, hold }) => new ValueCounts(hold, type === DataType.BOOLEAN) },
   median: { create: ({ hold }) => new RankedValues(hold, "median") },
   count_distinct: { create: ({ hold }) => new DistinctValues(hold) },
   percentile: {
@@ -150,8 +149,7 @@ export function accumulate(
 ): Finish {
   const aggregate = AGGREGATES[name];
   if ("accumulate" in aggregate) return aggregate.accumulate(input);
-  const inputType = others.reduce((known, { type }) => commonType(known, type) ?? known, input.type);
-  const call = { type: storedType(inputType), parameters: parameters ?? new Map<string, string>() };
+  const call = { type: storedType(input.type), parameters: parameters ?? new Map<string, string>() };
   const key = JSON.stringify([name, call.type, ...call.parameters]);
   const create = (): ObjectAccumulator =>
     new ObjectAccumulator((hold) => aggregate.create({ ...call, hold }), input.hold);

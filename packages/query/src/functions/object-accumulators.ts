@@ -8,6 +8,7 @@ import {
   DataType,
   isPresent,
   type SeriesType,
+  storedType,
   type Value,
   valueAs,
   valueAt,
@@ -95,13 +96,14 @@ export class ObjectAccumulator implements Accumulator {
   /** `others` has the accumulators of further series, whose state is merged into the results. */
   finish(cells: Uint32Array, type: SeriesType, others: readonly ObjectAccumulator[]): Column {
     const empty = this.#create(() => undefined);
-    const values = Array.from(cells, (cell) =>
-      others.length === 0 ? (this.#objects[cell] ?? empty).value() : this.#mergedValue(cell, type, others),
-    );
+    const values = Array.from(cells, (cell) => {
+      const value = others.length === 0 ? (this.#objects[cell] ?? empty).value() : this.#mergedValue(cell, others);
+      return value === undefined ? undefined : valueAs(value, storedType(type));
+    });
     return columnFromValues(type, values);
   }
 
-  #mergedValue(cell: number, type: SeriesType, others: readonly ObjectAccumulator[]): Value | undefined {
+  #mergedValue(cell: number, others: readonly ObjectAccumulator[]): Value | undefined {
     let bufferedBytes = 0;
     const merged = this.#create((bytes, advice) => {
       bufferedBytes += bytes;
@@ -112,8 +114,7 @@ export class ObjectAccumulator implements Accumulator {
       if (object !== undefined) merged.merge(object);
     }
     this.#hold(-bufferedBytes);
-    const value = merged.value();
-    return value === undefined ? undefined : valueAs(value, type);
+    return merged.value();
   }
 }
 
@@ -528,13 +529,13 @@ interface Seen {
 
 /** Counts how often each value occurs in a window, for `mode`. */
 export class ValueCounts implements CellObject {
-  readonly #type: DataType;
   readonly #seen = new Map<Key, Seen>();
   readonly #hold: Hold;
+  readonly #isBoolean: boolean;
 
-  constructor(type: DataType, hold: Hold) {
-    this.#type = type;
+  constructor(hold: Hold, isBoolean: boolean) {
     this.#hold = hold;
+    this.#isBoolean = isBoolean;
   }
 
   add({ column, times: { base, offsets } }: InputRows, from: number, to: number): void {
@@ -586,7 +587,6 @@ export class ValueCounts implements CellObject {
       found = key;
       most = seen;
     }
-    if (this.#type === DataType.BOOLEAN && found !== undefined) return found === 1;
-    return this.#type === DataType.INT64 && typeof found === "number" ? BigInt(found) : found;
+    return this.#isBoolean && found !== undefined ? found === 1 : found;
   }
 }
