@@ -68,3 +68,17 @@ it.each(["CASE WHEN x > 0 THEN b END", "CASE WHEN c THEN b END AND x > 0"])(
     expect((await cluster.rows(`SELECT x FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`)).rows).toEqual([]);
   },
 );
+
+it.each(["percentile(code, 100)", "max(abs(code))"])(
+  "an empty column for a missing series does not change the type of its level in %s",
+  async (item) => {
+    const value = 2n ** 53n + 1n;
+    const code = { ...series, measurement: "code", type: DataType.INT64, points: [{ time: 1n, value }] };
+    const other = TestCluster.naive([code, { ...series, device: "root.a.e" }], ["root.a"]);
+    other.keepsMissing = true;
+    for (const from of ["root.a.d, root.a.e", "root.a.e, root.a.d"]) {
+      const { rows } = await other.rows(`SELECT ${item} FROM ${from} GROUP BY LEVEL = 1`);
+      expect(rows.map(({ values }) => values)).toEqual([[value]]);
+    }
+  },
+);

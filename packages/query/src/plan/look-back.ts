@@ -84,8 +84,8 @@ export class EarlierPlans {
     context: PlanContext,
   ): RowsPlan {
     const { columnLimit, columnOffset, ...select } = this.#narrowed(partitions, range);
-    // Columns that the statement itself lacks would count for its aliases, and join its levels.
-    const { keepsMissing } = select.shape === "columns" || select.shape === "pivot" ? this.#select : select;
+    // Some of the partitions may lack a series. Without partitions, the plan must have the statement's own columns.
+    const keepsMissing = select.keepsMissing || select.shape === "devices" || select.shape === "sets";
     const all = { ...select, keepsMissing, descending: false, offset: 0, limit: undefined };
     if (windows === undefined) return planUntilFill(all, context);
     const firsts = windows.map(({ from }) => from);
@@ -98,12 +98,13 @@ export class EarlierPlans {
 
   #withoutWindows(partitions: readonly string[], range: TimeRange, filters: boolean): BoundSelect {
     const select = withoutRowClauses(this.#narrowed(partitions, range));
-    return { ...select, where: filters ? select.where : undefined, timeWindows: undefined, fill: this.#select.fill };
+    const where = filters ? select.where : undefined;
+    // A device may lack series, or have been deleted in the meantime.
+    return { ...select, where, timeWindows: undefined, fill: this.#select.fill, keepsMissing: true };
   }
 
   #narrowed(partitions: readonly string[], range: TimeRange): BoundSelect {
-    // A device may lack series, or have been deleted in the meantime.
-    const select = { ...withParameters(this.#select, { range }), isSingleTime: false, keepsMissing: true };
+    const select = { ...withParameters(this.#select, { range }), isSingleTime: false };
     const input = seriesInputOf(select);
     const ofDevices = (devices: readonly string[]): BoundSelect => ({
       ...select,

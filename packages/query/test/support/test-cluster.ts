@@ -91,6 +91,8 @@ export class TestCluster implements QueryCluster {
   readonly #plainNames = new PlainNames(countingClock());
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
+  /** As for continuous queries and alerts. */
+  keepsMissing = false;
   tableCopies: ByteCache<unknown> | undefined = tableCopiesCache(64 << 20);
   readonly #random = new SeededRandom(++clusters);
   givesHints = false;
@@ -176,6 +178,7 @@ export class TestCluster implements QueryCluster {
       precision: "ms",
       zone,
       rules,
+      keepsMissing: this.keepsMissing,
       lastNames: this.lastNames,
       tableCopies: this.tableCopies,
       takesPoints: this.takesPoints,
