@@ -121,7 +121,9 @@ function randomPlainAggregate(rules: TermRules, layout: Layout): Item {
       ? series({ ...rules, locfShare: 0 }, "power")
       : randomNumber(aggregate === "integral" ? { ...rules, locfShare: 1 } : rules);
   const plain = { sql: `${aggregate}(${term.sql})`, term, aggregate };
-  const item = isWeighted(plain) ? { ...plain, term: withFirstSeries(term) } : plain;
+  // Except by level, `integral` has the rows that it would have without `locf`.
+  const isPerMachine = isWeighted(plain) && (aggregate !== "integral" || layout === "level");
+  const item = isPerMachine ? { ...plain, term: withFirstSeries(term) } : plain;
   return countsLocf(item) && rules.dice.chance(0.9) ? randomPlainAggregate(rules, layout) : item;
 }
 
