@@ -71,6 +71,12 @@ function mayFindNested(select: BoundSelect): boolean {
   return selectedNamesOf(select).some(spansDevices);
 }
 
+/** True if `*` also gives rows to the devices below those of FROM. WHERE tests these by their own measurements. */
+export function alignsNestedDevices(select: BoundSelect, { fixesDepth }: DialectRules): boolean {
+  const isAligned = select.shape === "devices" || select.shape === "sets";
+  return isAligned && select.input.of === "series" && !fixesDepth && mayFindNested(select);
+}
+
 /** Returns the query with `assumesFlat`, if that lets replicas filter. Otherwise it returns undefined. */
 export function assumingFlat(select: BoundSelect, rules: DialectRules): BoundSelect | undefined {
   const { input } = select;

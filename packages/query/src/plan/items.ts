@@ -6,6 +6,7 @@ import {
   entryOf,
   isAggregate,
   isGroupKey,
+  mapSeries,
   NOWHERE,
   type PathText,
   type SelectItem,
@@ -45,6 +46,8 @@ export interface StageOptions {
   readonly isReadable: (name: AggregateName) => boolean;
   /** The WHERE condition, if the replicas do not evaluate it. */
   readonly where: Expression | undefined;
+  /** True if WHERE also reads the devices below those of FROM. */
+  readonly testsNested?: boolean;
   /** True if the source has a `matchFilter`. */
   readonly filtersMatches?: boolean;
   /** True if WHERE tests each device, and aggregates have a column for each. */
@@ -98,15 +101,18 @@ export class PlannedItems {
     const condition = having && (held?.rewrite(having) ?? having);
     const leaders =
       condition && testsDevices ? [condition, ...items.map(({ expression }) => expression)].flatMap(leadersIn) : [];
-    const own = { ...options, having: condition && withLeader(condition, leaders[0]) };
+    const own = { ...options, where: whereOf(options), having: condition && withLeader(condition, leaders[0]) };
     if (held === undefined) return stagesOf(items, own);
-    return stagesOf(items, {
-      ...own,
-      isReadable: () => held.isOnReplicas,
-      where: held.isOnReplicas ? undefined : held.where,
-      decider: decider && held.rewrite(decider),
-    });
+    return stagesOf(items, { ...own, isReadable: () => held.isOnReplicas, decider: decider && held.rewrite(decider) });
   }
+}
+
+/** Returns the condition that the stages evaluate. */
+function whereOf({ where, held, testsNested }: StageOptions): Expression | undefined {
+  if (held?.isOnReplicas === true) return undefined;
+  const condition = held === undefined ? where : held.where;
+  if (condition === undefined || testsNested !== true) return condition;
+  return mapSeries(condition, (path) => (path.isTag || path.isReference ? path : { ...path, findsNested: true }));
 }
 
 function stagesOf(

@@ -67,7 +67,7 @@ export function devicesBelow(path: string): PathPattern[] {
 }
 
 /** Throws SQL_SEMANTIC if an ALIGN BY DEVICE filter refers to anything but single measurements. */
-function checkByDevice({ where }: BoundSelect): void {
+export function checkByDevice({ where }: BoundSelect): void {
   const path = seriesIn(where).find(({ text }) => hasWildcard(text) || text === "root");
   if (path !== undefined) {
     throw semantic(`ALIGN BY DEVICE filters on measurements, not on the path '${path.text}'`);
@@ -91,16 +91,17 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
   const patternsOf = (path: string) => seriesPatterns(path, select, rules);
   const patterns = new PatternList();
   const items = select.items.map((item) => {
-    const { text, isReference } = selectedSeries(item);
+    const { text, isReference, findsNested } = selectedSeries(item);
     // Without patterns, the item gets a column of nulls, which `addReferences` replaces.
     if (isReference) return { ...functionOf(item, rules), text, alias: item.alias, patterns: [] };
     // ALL AS takes only measurements, and one may be named `root`.
     const isFromRoot = isFullPath(text) && rowMarker === undefined;
+    const parents = findsNested ? withDevicesBelow(prefixes) : prefixes;
     return {
       ...functionOf(item, rules),
       text,
       alias: item.alias,
-      patterns: (isFromRoot ? [text] : prefixes.map((prefix) => `${prefix}.${text}`))
+      patterns: (isFromRoot ? [text] : parents.map((prefix) => `${prefix}.${text}`))
         .flatMap(patternsOf)
         .map((pattern) => patterns.indexOf(pattern)),
     };
@@ -248,6 +249,10 @@ function prefixesOf(select: BoundSelect, { findsDeepDevices }: DialectRules): re
   const { from } = seriesInputOf(select);
   if (!readsByDevice(select) || !findsDeepDevices) return from;
   return from.flatMap((text) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
+}
+
+function withDevicesBelow(paths: readonly string[]): readonly string[] {
+  return paths.flatMap((path) => (path.endsWith(".**") ? path : [path, `${path}.**`]));
 }
 
 /** True if the last node is a wildcard that matches at any depth. */

@@ -54,6 +54,7 @@ import {
 } from "./clauses.ts";
 import { clockRange, clockWindows } from "./clock.ts";
 import { withCompanions } from "./companions.ts";
+import { alignsNestedDevices } from "./devices.ts";
 import { coveredRange, HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { replicaKeyOf } from "./keys.ts";
@@ -143,6 +144,7 @@ class SetPlanner {
       isReadable: () => isPushedDown,
       held: this.#held,
       where: readsFields ? fullConditionOf(select) : undefined,
+      testsNested: alignsNestedDevices(select, rules),
       having,
       decider: groupByRows?.decider,
     });

@@ -5,7 +5,7 @@ import { OWN_RULES, type QueryOptions } from "../api.ts";
 import { type BoundSelect, columnLevelsOf } from "../bound-select.ts";
 import type { AggregateLevelsStep, AggregateStep, ComputeStep, HoldStep, Source } from "../model.ts";
 import { type RowClauses, rowClauses } from "./clauses.ts";
-import { filtersEachMatch, oneDeviceRuleOf, testsEachDevice } from "./devices.ts";
+import { alignsNestedDevices, filtersEachMatch, oneDeviceRuleOf, testsEachDevice } from "./devices.ts";
 import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow, fullConditionOf } from "./range.ts";
@@ -76,6 +76,7 @@ function stagesOf(
     calledAs: (name, typed) => (rules.namesAsTyped ? typed : calledName(name, typed)),
     isReadable: () => !readsRows && !filtersMatches && groupByRows === undefined,
     where,
+    testsNested: alignsNestedDevices(select, rules),
     filtersMatches,
     testsDevices: columnLevelsOf(select) === undefined && testsEachDevice(written, rules),
     hasLevels: columnLevelsOf(select) !== undefined && !rules.joinsDevices,

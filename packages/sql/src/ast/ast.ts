@@ -92,6 +92,8 @@ export interface PathText {
   readonly types?: readonly TypeName[];
   /** Set by the planner for a series that is read as held values, instead of points. */
   readonly holding?: Holding;
+  /** Set by the planner for a measurement that is also read from the devices below those of FROM. */
+  readonly findsNested?: true;
 }
 
 export interface Holding {
