@@ -216,6 +216,21 @@ describe("a horizon", () => {
     expect(await host.engine.changes.gaps(since, ALL)).toEqual([]);
   });
 
+  it.each([
+    ["later rows", A, HOUR, []],
+    ["rows of another device", B, 2n, []],
+    ["a removed row", A, 2n, ["trimmed"]],
+  ])("has the same gaps after the marks are lost, if the reader has not seen %s", async (_, device, time, causes) => {
+    const host = await startNamed(1 << 20);
+    writeRows(host, A, 1n);
+    const since = host.engine.changes.now();
+    writeRows(host, device, time);
+    await host.flushMemtable();
+    await remove(host, deletion(A, MIN_TIME, 100n));
+    host.engine.changes.keepMarks(0);
+    expect((await host.engine.changes.gaps(since, ALL)).map(({ cause }) => cause)).toEqual(causes);
+  });
+
   it("passes to the database when very many devices are removed", async () => {
     const host = await startNamed();
     const values = [{ kind: "integer", value: 1n }] as const;

@@ -60,7 +60,7 @@ function limited(gaps: Gap[]): Gap[] {
   );
 }
 
-/** A horizon's version is that of a whole file or buffer. The marks can tell whether it has really had such rows. */
+/** A horizon's version is an upper bound for all devices of its command. The marks can tell which had such rows. */
 async function removedRows(state: ReplicaState, after: number, patterns: SeriesPatterns, pacer: Pacer): Promise<Gap[]> {
   const found: (readonly [HorizonRecord, Edge])[] = [];
   const visit = (record: HorizonRecord, edges: readonly Edge[]): void => {

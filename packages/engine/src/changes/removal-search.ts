@@ -174,6 +174,25 @@ export class ReplicaRemovalSearch implements RemovalSearch {
           if (base + BigInt(first) <= range.to && base + BigInt(last) >= range.from)
             this.#note(candidate, index, base + BigInt(last));
     }
+    this.#version = await this.#versionByMarks();
+  }
+
+  /**
+   * A source has the version of its newest row, which may not be a removed one. The marks tell that now, but may be lost
+   * before the readers have saved a later position.
+   */
+  async #versionByMarks(): Promise<number> {
+    const { replica, pacer } = this.#parts;
+    const { marks, schema } = replica.state;
+    let version = marks.coversAfter;
+    const newer = version < this.#version ? marks.between(version, this.#version, this.#newest) : undefined;
+    if (newer === undefined) return this.#version;
+    for (let mark = 0; mark < newer.count; mark++) {
+      if (mark % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+      const through = this.#candidates.get(schema.table.device(newer.deviceIdAt(mark))?.path ?? "")?.through;
+      if (through !== undefined && newer.fromAt(mark) <= through) version = Math.max(version, newer.lastIndexAt(mark));
+    }
+    return Math.min(version, this.#version);
   }
 
   #note(candidate: Candidate, version: number, lastTime: bigint): void {

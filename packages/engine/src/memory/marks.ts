@@ -41,7 +41,11 @@ export class MarkList {
   /** The log index of the mark's first row. */
   firstIndexAt(mark: number): number {
     const entries = (this.#integers[mark * INTEGERS + ERA_AND_ENTRIES] as number) & MAX_ENTRIES;
-    return (this.#doubles[mark * DOUBLES + INDEX] as number) - entries;
+    return this.lastIndexAt(mark) - entries;
+  }
+
+  lastIndexAt(mark: number): number {
+    return this.#doubles[mark * DOUBLES + INDEX] as number;
   }
 
   deviceIdAt(mark: number): number {
@@ -86,12 +90,16 @@ export class Marks {
   /** The number of marks since the last seal, which may still be extended. */
   #open = 0;
   #seals: Seal[] = [];
-  /** The ring has all rows after this log index. */
   #coversAfter = Number.POSITIVE_INFINITY;
 
   /** A row extends its device's mark if it follows within `joinTicks`. */
   constructor(joinTicks: number) {
     this.#joinTicks = joinTicks;
+  }
+
+  /** The ring has all rows after this log index. */
+  get coversAfter(): number {
+    return this.#coversAfter;
   }
 
   /** Keeps marks for the entries after `index`, in at most `bytes`, or none with 0. A ring keeps its first capacity. */
