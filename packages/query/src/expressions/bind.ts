@@ -1,6 +1,7 @@
 import { assert } from "@ringtide/common";
 import { completeParameters, type Expression } from "@ringtide/sql";
 import { DataType, type SeriesType, type Value, valueAt } from "@ringtide/tsfile";
+import type { Input } from "../functions/kernel.ts";
 import { atOnce } from "../work.ts";
 import type { BoundExpression, Program, WindowEnds } from "./bound.ts";
 import { withFittingTypes } from "./missing.ts";
@@ -8,11 +9,8 @@ import { isOperand, isTime } from "./operands.ts";
 import { ONE_ROW, programOf } from "./program.ts";
 
 /** The batch column that an operand refers to. */
-interface OperandColumn {
+interface OperandColumn extends Omit<Input, "constant"> {
   readonly at: number;
-  readonly type: SeriesType;
-  /** Used in error messages. */
-  readonly name: string;
   /** True if the column is all null, in which case its type adapts to the expression. */
   readonly isMissing?: boolean;
 }

@@ -1,5 +1,6 @@
 import type { FunctionName, Literal } from "@ringtide/sql";
 import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
+import type { Input } from "../functions/kernel.ts";
 import type { Work } from "../work.ts";
 
 /** Returns the last timestamp of the time window of each row. */
@@ -10,8 +11,7 @@ export type BoundExpression =
   | { readonly kind: "constant"; readonly value: Literal }
   /** The row's timestamp, or with `windowEnds` the end of its time window. */
   | { readonly kind: "time"; readonly windowEnds?: WindowEnds }
-  /** `name` is used in error messages. */
-  | { readonly kind: "column"; readonly at: number; readonly type: SeriesType; readonly name: string }
+  | ({ readonly kind: "column"; readonly at: number } & Omit<Input, "constant">)
   /** A series that does not exist, and is null in every row. */
   | { readonly kind: "missing"; readonly type: SeriesType }
   | {

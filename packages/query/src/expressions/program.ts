@@ -108,8 +108,8 @@ class ProgramBuilder {
         }));
       }
       case "column": {
-        const { at, type, name } = leaf;
-        return this.#slot(`column ${at}`, () => ({ type, name, read: (batch) => columnAt(batch, at) }));
+        const { at, type, name, floatDevices } = leaf;
+        return this.#slot(`column ${at}`, () => ({ type, name, floatDevices, read: (batch) => columnAt(batch, at) }));
       }
     }
   }

@@ -10,15 +10,17 @@ import {
   hasBytes,
   isBytesType,
   rowsOf,
+  type SeriesType,
   seriesTypeNamed,
   storedType,
   typeName,
 } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
+import { isPartitioned, startOf } from "../partitions.ts";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
 import { type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
-import { listTest } from "./membership.ts";
+import { type ListTest, listTest } from "./membership.ts";
 import { doublesIn, halvesOf } from "./numbers.ts";
 import { textsIn } from "./rows/texts.ts";
 import { TextWriter } from "./text-writer.ts";
@@ -38,13 +40,31 @@ export function comparison(name: Comparison): Preparation {
   };
 }
 
-function comparisonWith({ name, type }: Input, comparison: Comparison, { constant }: Input): Kernel {
+function comparisonWith(subject: Input, comparison: Comparison, { constant }: Input): Kernel {
   assert(constant !== undefined, "one side is a constant");
-  const test = typedComparison(name, type, comparison, constant);
-  return ([column]) => {
+  return testByType(subject, (type) => {
+    const test = typedComparison(subject.name, type, comparison, constant);
+    return (column) => {
+      const values = new Uint8Array(rowsOf(column));
+      compareColumn(column, values.length, test, values);
+      return values;
+    };
+  });
+}
+
+/** A decimal means another number for FLOAT than for DOUBLE, so the rows of each device get the test for its type. */
+function testByType({ type, floatDevices }: Input, testFor: (type: SeriesType) => ListTest): Kernel {
+  const test = testFor(type);
+  const floatTest = floatDevices && testFor(DataType.FLOAT);
+  return ([column], batch) => {
     assert(column !== undefined, "the input column exists");
-    const values = new Uint8Array(rowsOf(column));
-    compareColumn(column, values.length, test, values);
+    const values = test(column);
+    if (floatTest !== undefined && isPartitioned(batch)) {
+      const ofFloats = floatTest(column);
+      for (const [at, device] of batch.partitions.entries())
+        if (floatDevices?.has(device))
+          values.set(ofFloats.subarray(startOf(batch, at), batch.ends[at]), startOf(batch, at));
+    }
     return { type: DataType.BOOLEAN, values, present: column.present };
   };
 }
@@ -68,13 +88,15 @@ export function membership(negated: boolean): Preparation {
       assert(constant !== undefined, "IN list members are constants");
       return constant;
     });
-    const test = listTest(subject.name, subject.type, constants);
-    return ofColumns([0], ([column]) => {
-      assert(column !== undefined, "the input column exists");
-      const values = test(column);
-      if (negated) for (let i = 0; i < values.length; i++) values[i] = 1 - (values[i] as number);
-      return { type: DataType.BOOLEAN, values, present: column.present };
+    const kernel = testByType(subject, (type) => {
+      const test = listTest(subject.name, type, constants);
+      return (column) => {
+        const values = test(column);
+        if (negated) for (let i = 0; i < values.length; i++) values[i] = 1 - (values[i] as number);
+        return values;
+      };
     });
+    return ofColumns([0], kernel);
   };
 }
 

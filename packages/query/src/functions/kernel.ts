@@ -10,6 +10,8 @@ export interface Input {
   readonly name: string;
   /** The value, if it is the same in all rows. */
   readonly constant?: Literal;
+  /** See `RowColumn.floatDevices`. */
+  readonly floatDevices?: ReadonlySet<string> | undefined;
 }
 
 /** Allocates a result buffer. It may hold stale values, so every row must be written. */
