@@ -294,11 +294,7 @@ class OutsideSearch {
       const places = new Map(asked.columns.map((column, at) => [columnIdOf(column), at]));
       for (const at of open) {
         const column = this.#filled.columns[at] as RowColumn;
-        const place = places.get(columnIdOf(column)) ?? -1;
-        if (!fitsInto(asked.columns[place], column)) continue;
-        const row = rows.find(({ values }) => (values[place] ?? null) !== null);
-        const value = row?.values[place] ?? null;
-        if (row !== undefined && value !== null) found[at] ??= { time: row.time, value: valueAs(value, column.type) };
+        found[at] ??= firstPointAt({ ...asked, rows }, places.get(columnIdOf(column)) ?? -1, column);
       }
     }
   }
@@ -331,9 +327,18 @@ function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
   return `${item} ${key}`;
 }
 
-/** A column that devices share may have a wider type than the series of one. A recreated series may have any type. */
-function fitsInto(found: RowColumn | undefined, { type }: RowColumn): boolean {
-  return found !== undefined && commonType(found.type, type) === type;
+/**
+ * Returns the first value at `place`, with the type of the filled column. One that devices share may have a wider type
+ * than the series of one. A recreated series may have any type.
+ */
+function firstPointAt({ columns, rows }: OutsideRows, place: number, { type }: RowColumn): Point | undefined {
+  const found = columns[place];
+  if (found === undefined || commonType(found.type, type) !== type) return undefined;
+  for (const { time, values } of rows) {
+    const value = values[place] ?? null;
+    if (value !== null) return { time, value: valueAs(value, type) };
+  }
+  return undefined;
 }
 
 function isWider(a: TimeRange, b: TimeRange): boolean {
@@ -426,10 +431,8 @@ async function lastPoints(
   const places = new Map(found.columns.map((column, at) => [idOf(column), at]));
   const times = new Map(found.columns.map((column, at) => [idOf(column), found.rows[0]?.values[at]]));
   return columns.map((column) => {
-    const place = places.get(idOf(column)) ?? -1;
-    if (!fitsInto(found.columns[place], column)) return undefined;
-    const value = found.rows[0]?.values[place] ?? null;
+    const point = firstPointAt(found, places.get(idOf(column)) ?? -1, column);
     const time = times.get(idOf({ ...column, item: column.item + count }));
-    return value === null || typeof time !== "bigint" ? undefined : { time, value: valueAs(value, column.type) };
+    return point === undefined || typeof time !== "bigint" ? undefined : { ...point, time };
   });
 }

@@ -99,10 +99,11 @@ export function fromPathsOf(columns: readonly Matched[]): readonly string[] {
   return [...new Set(columns.flatMap(({ match }) => match?.get(FROM_PATH) ?? []))];
 }
 
-/** True if the path that FROM stands for has more nodes in `column` than in `other`. */
-export function hasLongerFromPath(column: Matched, other: Matched): boolean {
+/** Keeps, for each key, the first column in which FROM stands for the path with the most nodes. */
+export function keepLongestFromPath<K, T extends Matched>(kept: Map<K, T>, key: K, column: T): void {
   const lengthOf = ({ match }: Matched): number => nodesOf(match?.get(FROM_PATH) ?? "root").length;
-  return lengthOf(column) > lengthOf(other);
+  const known = kept.get(key);
+  if (known === undefined || lengthOf(column) > lengthOf(known)) kept.set(key, column);
 }
 
 /** Returns a text that is equal for equal matches. */

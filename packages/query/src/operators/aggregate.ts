@@ -3,7 +3,14 @@ import { entryOf, nodesOfTarget, type RowWindows, resultTypeOf } from "@ringtide
 import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
-import { fromPathsOf, hasLongerFromPath, hasSeveralMatches, jointMatch, levelMatch } from "../expressions/matches.ts";
+import {
+  fromPathsOf,
+  hasSeveralMatches,
+  jointMatch,
+  keepLongestFromPath,
+  levelMatch,
+  type Matched,
+} from "../expressions/matches.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
@@ -408,8 +415,7 @@ export function aggregateLevels(
     for (const { column, inputs, parameters } of argumentsOfLevels(aggregate, rows.columns, read)) {
       const key = nameAtLevel(named, item, column.key);
       all.push({ series: asSeries(column, item), key, inputs, parameters });
-      const known = firstInputs.get(`${item} ${key}`);
-      if (known === undefined || hasLongerFromPath(column, known)) firstInputs.set(`${item} ${key}`, column);
+      keepLongestFromPath(firstInputs, `${item} ${key}`, column);
     }
   }
   const functions = items.map(({ name }, item) => ({ name, pattern: item, item }));
@@ -447,12 +453,10 @@ function* argumentsOfLevels(
   const withSeries = new Set(all.flatMap(({ column }) => (lacksAllOperands(column) ? [] : column.key)));
   const withType = new Set(all.flatMap(({ column }) => (column.isMissing === true ? [] : column.key)));
   // A series below several paths of FROM belongs to the longest, as it does if they are the matches of one pattern.
-  const distinct = new Map<string | undefined, Argument>();
-  for (const [at, argument] of all.entries()) {
-    const known = distinct.get(fullKeys[at]);
-    if (known === undefined || hasLongerFromPath(argument.column, known.column)) distinct.set(fullKeys[at], argument);
-  }
-  for (const argument of distinct.values()) {
+  const distinct = new Map<string | undefined, Matched & { readonly argument: Argument }>();
+  for (const [at, argument] of all.entries())
+    keepLongestFromPath(distinct, fullKeys[at], { argument, match: argument.column.match });
+  for (const { argument } of distinct.values()) {
     // A missing series must not change the type of its level.
     if (argument.column.isMissing === true && withType.has(argument.column.key)) continue;
     // A device without any of the series joins a level that has them, but adds no column.

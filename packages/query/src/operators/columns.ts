@@ -9,7 +9,7 @@ import {
   SeriesType,
   selectFromBlock,
 } from "@ringtide/tsfile";
-import { hasLongerFromPath, levelMatch, matcherOf, spansDevices } from "../expressions/matches.ts";
+import { keepLongestFromPath, levelMatch, matcherOf, spansDevices } from "../expressions/matches.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import {
   FILTER_ITEM,
@@ -131,7 +131,7 @@ function placesIn(
   levels: readonly number[] | undefined,
 ): readonly Place[] {
   const places: Place[] = [];
-  const levelMatches = new Map<string, Match | undefined>();
+  const ofLevels = new Map<string, Place>();
   const { patterns = [], text = "" } = source.items[item] ?? {};
   const hasSeries = patterns.some((pattern) => (found[pattern]?.length ?? 0) > 0);
   const depthsMayDiffer = spansDevices(text);
@@ -148,16 +148,14 @@ function placesIn(
         places.push({ key: series.path, prefix, match: matchOf(series) });
         continue;
       }
-      const name = nameAtLevel(source, item, seriesKey(series, levels));
-      const isKnown = levelMatches.has(name);
-      if (isKnown && !depthsMayDiffer) continue;
+      const key = nameAtLevel(source, item, seriesKey(series, levels));
+      if (ofLevels.has(key) && !depthsMayDiffer) continue;
       const match = levelMatch(matchOf(series), (path) => levelOfDevice(path, levels));
-      if (!isKnown || hasLongerFromPath({ match }, { match: levelMatches.get(name) })) levelMatches.set(name, match);
+      keepLongestFromPath(ofLevels, key, { key, prefix: 0, match });
     }
   }
-  if (levelMatches.size === 0) return places;
-  const names = orderedLevels(new Set(levelMatches.keys()), source.rules);
-  return names.map((key) => ({ key, prefix: 0, match: levelMatches.get(key) }));
+  if (ofLevels.size === 0) return places;
+  return orderedLevels(new Set(ofLevels.keys()), source.rules).map((key) => ofLevels.get(key) as Place);
 }
 
 /** Returns the result of a query that matched no series. */

@@ -44,7 +44,7 @@ import { withCompanions } from "./companions.ts";
 import { changesContinuously, timelineRules } from "./cuts.ts";
 import { filtersOnReplicas } from "./devices.ts";
 import { checkRowByRow, rangeOf } from "./range.ts";
-import { checkByDevice, semantic, unreportedNamesOf } from "./select.ts";
+import { semantic, unreportedNamesOf } from "./select.ts";
 
 export function usesHeldValues(select: BoundSelect): boolean {
   return expressionsOf(select).some(hasHeldValues) || hasEpisodes(select) || groupsByStoredSeries(select);
@@ -102,7 +102,6 @@ export class HeldPlanner {
     const keys = calls.filter(isGroupKey);
     const held = aggregates.filter(isHeldAggregate);
     checkAggregates(select, aggregates);
-    if (select.shape === "devices") checkByDevice(select);
     const needsIntervals = hasEpisodes(select) || (held.length > 0 && select.groupByRows === undefined);
     if (readsResults(select) && !hasEpisodes(select)) checkKeysOfSubquery(keys, aggregates);
     // Like the time-weighted aggregates, areas need keys that hold. Alone, they cannot move the rows of other aggregates.

@@ -86,7 +86,6 @@ export function sourceOf(select: BoundSelect, { cluster, options }: PlanContext)
   const { rules: dialect = OWN_RULES } = options;
   const rules = isPivot ? { ...dialect, countsMeasurementsTogether: false, ordersLevelsByName: false } : dialect;
   const isOnCoordinator = runsOnCoordinator(select, options);
-  if (byDevice) checkByDevice(select);
   const prefixes = prefixesOf(select, rules);
   const patternsOf = (path: string) => seriesPatterns(path, select, rules);
   const patterns = new PatternList();
@@ -248,7 +247,7 @@ export function patternsOfPath(
 function prefixesOf(select: BoundSelect, { findsDeepDevices }: DialectRules): readonly string[] {
   const { from } = seriesInputOf(select);
   if (!readsByDevice(select) || !findsDeepDevices) return from;
-  return from.flatMap((text) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
+  return withDevicesBelow(from.map((text) => text.replace(/\.\*$/, ".**")));
 }
 
 function withDevicesBelow(paths: readonly string[]): readonly string[] {

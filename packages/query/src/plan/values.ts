@@ -9,7 +9,14 @@ import { alignsNestedDevices, filtersEachMatch, oneDeviceRuleOf, testsEachDevice
 import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow, fullConditionOf } from "./range.ts";
-import { filtersDevicesOnCoordinator, type PlanContext, readsByDevice, runsOnCoordinator, sourceOf } from "./select.ts";
+import {
+  checkByDevice,
+  filtersDevicesOnCoordinator,
+  type PlanContext,
+  readsByDevice,
+  runsOnCoordinator,
+  sourceOf,
+} from "./select.ts";
 
 export interface PlannedValues {
   /** With held values, it lacks the filter, which `held` has. */
@@ -32,6 +39,7 @@ export interface OfRows {
 }
 
 export function planValues(written: BoundSelect, context: PlanContext): PlannedValues {
+  if (readsByDevice(written)) checkByDevice(written);
   const held = HeldPlanner.of(written, context.options);
   const select = held?.select ?? written;
   const items = new PlannedItems(select.items);
