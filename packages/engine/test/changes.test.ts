@@ -77,6 +77,34 @@ describe("spans", () => {
     expect(spans.map(({ from, to }) => [from, to])).toEqual([-HOUR, 100n * HOUR].map((time) => [time, time]));
   });
 
+  it("from a file begin after the rows that were deleted up to the new position", async () => {
+    const host = await startNamed();
+    const since = host.engine.changes.now();
+    writeRows(host, A, 1n, 2n, 3n, 4n);
+    writeRows(host, B, 1n);
+    await host.flushMemtable();
+    await remove(host, deletion("root.sg.*", MIN_TIME, 1n));
+    await remove(host, deletion(A, 2n, 2n));
+    const upTo = host.engine.changes.now().index;
+    await remove(host, deletion(A, 3n, 3n));
+    expect(await collect(host.engine.changes.spans({ after: since.index, upTo, patterns: ALL, signal }))).toMatchObject(
+      [{ device: A, spans: [{ from: 3n, to: 4n }] }],
+    );
+  });
+
+  it("keep the rows of other series, and those that were written after a deletion", async () => {
+    const host = await startNamed();
+    const since = host.engine.changes.now();
+    insert(host, block(A, [5n], ["s", DataType.DOUBLE, [1]], ["other", DataType.DOUBLE, [1]]));
+    writeRows(host, B, 1n);
+    await remove(host, deletion("root.sg.*.s", MIN_TIME, 9n));
+    writeRows(host, B, 2n);
+    expect(await spansSince(host, since)).toMatchObject([
+      { device: A, spans: [{ from: 5n, to: 5n }] },
+      { device: B, spans: [{ from: 2n, to: 2n }] },
+    ]);
+  });
+
   it.each([0, 1 << 20])("are those of the devices with a matching series, with %i bytes of marks", async (bytes) => {
     const host = await startNamed(bytes);
     const since = host.engine.changes.now();

@@ -4,9 +4,9 @@ import type { Pacer } from "@ringtide/common";
 import { MAX_TIME, type TimeVector } from "@ringtide/tsfile";
 import type { ChangedDevice, SpansRequest, TimeRange } from "../api.ts";
 import type { MarkList } from "../memory/marks.ts";
-import { ALL_TIMES } from "../reads.ts";
+import { ALL_TIMES, earlier, later } from "../reads.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
-import type { Source } from "../sources/source.ts";
+import { type Deletion, deletionsOver, type Source } from "../sources/source.ts";
 import { SeriesPatterns } from "./series-patterns.ts";
 
 type NumberedDevice = ChangedDevice & { readonly id: number };
@@ -83,13 +83,26 @@ export async function* spansOfSources(
     const ranges: TimeRange[] = [];
     for (const source of sources) {
       const whole = rangeOf(source, source.first, source.last);
-      if (whole.from > maxTime) continue;
+      const kept = firstKeptTime(source, state.deletions.of(id), request.upTo);
+      if (kept > earlier(whole.to, maxTime)) continue;
       const isDivided = sources.length <= MAX_DIVIDED_SOURCES && mayHaveGaps(source, joinTicks);
-      if (isDivided) ranges.push(...(await partsOf(source, joinTicks)).filter(({ from }) => from <= maxTime));
-      else ranges.push(whole);
+      for (const { from, to } of isDivided ? await partsOf(source, joinTicks) : [whole])
+        if (to >= kept && from <= maxTime) ranges.push({ from: later(from, kept), to });
     }
     if (ranges.length > 0) yield { id, device: device.path, spans: joined(ranges, joinTicks), isExact: false };
   }
+}
+
+/**
+ * Skips the deleted rows at the start of a source. After a trim, they would look like late rows before the horizon. If the
+ * reader has really missed some, it gets a gap.
+ */
+function firstKeptTime(source: Source, deletions: readonly Deletion[], upTo: number): bigint {
+  const { from, to } = rangeOf(source, source.first, source.last);
+  return deletionsOver(deletions, source.index, from, to)
+    .filter(({ index, seriesIds }) => index <= upTo && source.seriesIds.every((id) => seriesIds.has(id)))
+    .sort((a, b) => Number(a.from - b.from))
+    .reduce((kept, deleted) => (deleted.from <= kept ? later(kept, deleted.to + 1n) : kept), from);
 }
 
 function rangeOf({ base }: Source, first: number, last: number): TimeRange {
