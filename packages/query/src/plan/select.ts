@@ -66,12 +66,13 @@ export function devicesBelow(path: string): PathPattern[] {
   return [...devicesOf(path), below, `${below}.**`].map((device) => new PathPattern(device));
 }
 
-/** Throws SQL_SEMANTIC if an ALIGN BY DEVICE filter refers to anything but single measurements. */
-export function checkByDevice({ where }: BoundSelect): void {
-  const path = seriesIn(where).find(({ text }) => hasWildcard(text) || text === "root");
-  if (path !== undefined) {
-    throw semantic(`ALIGN BY DEVICE filters on measurements, not on the path '${path.text}'`);
-  }
+/** Throws SQL_SEMANTIC if the filter of ALIGN BY DEVICE or of an outer query refers to anything but single names. */
+export function checkByDevice(select: BoundSelect): void {
+  if (!readsByDevice(select)) return;
+  const path = seriesIn(select.where).find(({ text }) => hasWildcard(text) || text === "root");
+  if (path === undefined) return;
+  const rule = readsResults(select) ? "an outer query filters on columns" : "ALIGN BY DEVICE filters on measurements";
+  throw semantic(`${rule}, not on the path '${path.text}'`);
 }
 
 /** True if the rows that are read have a column per measurement. An outer query treats its partitions as devices. */

@@ -39,7 +39,7 @@ export interface OfRows {
 }
 
 export function planValues(written: BoundSelect, context: PlanContext): PlannedValues {
-  if (readsByDevice(written)) checkByDevice(written);
+  checkByDevice(written);
   const held = HeldPlanner.of(written, context.options);
   const select = held?.select ?? written;
   const items = new PlannedItems(select.items);
