@@ -682,8 +682,8 @@ export interface RowColumn extends KeyedColumn {
   readonly match?: Match | undefined;
   /** For the held values of one of several matches, the position of a column with the series' points. */
   readonly pointsAt?: number;
-  /** For a DOUBLE column that devices share, those with FLOAT values. Each is added before its rows are passed on. */
-  readonly floatDevices?: ReadonlySet<string> | undefined;
+  /** True for a DOUBLE column in which some devices have FLOAT values. */
+  readonly hasFloats?: boolean | undefined;
   /** The columns that this one is computed from. */
   readonly operands?: readonly OperandColumn[];
   /** True if a device needs the first operand to have a result. Otherwise any operand is enough. */

@@ -3,6 +3,7 @@ import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { type NameStyle, nameOfItem } from "../expressions/name.ts";
 import { finishPartials, mergePartials, partsOf } from "../functions/aggregates.ts";
+import { keepsFloats } from "../functions/kernel.ts";
 import type {
   PlannedItem,
   ResolvedSeries,
@@ -126,8 +127,8 @@ function outputsOf(
   style: NameStyle,
 ): Output[] {
   const { aggregate, alias, text } = planned;
-  const columnOf = (key: string, type: SeriesType) => {
-    return { name: alias ?? nameOfItem(planned, key, style), aggregate, item, key, type };
+  const columnOf = (key: string, type: SeriesType, hasFloats?: boolean) => {
+    return { name: alias ?? nameOfItem(planned, key, style), aggregate, item, key, type, hasFloats };
   };
   if (found === undefined)
     return isExact(`root.x.${text}`)
@@ -135,8 +136,11 @@ function outputsOf(
       : [];
   checkAlias(alias, found.length);
   return found.map((one) => {
-    if (aggregate === undefined) return { column: columnOf(one.measurement, one.type), parts: [layout.placeOf(one)] };
-    const column = columnOf(one.measurement, SeriesType[aggregateResultType(aggregate, typeName(one.type))]);
+    const { measurement, type, hasFloats } = one;
+    if (aggregate === undefined)
+      return { column: columnOf(measurement, type, hasFloats), parts: [layout.placeOf(one)] };
+    const resultType = SeriesType[aggregateResultType(aggregate, typeName(type))];
+    const column = columnOf(measurement, resultType, keepsFloats(aggregate, one));
     return { column, parts: partsOf(aggregate).map((part) => layout.placeOf({ ...one, aggregate: part })) };
   });
 }

@@ -22,8 +22,7 @@ export type BoundExpression =
     };
 
 /** A type-checked expression, ready to be evaluated. */
-export interface Program {
-  readonly type: SeriesType;
+export interface Program extends Pick<Input, "type" | "hasFloats"> {
   /** Starts a run over a sequence of batches. Functions that depend on earlier rows keep their state in the run. */
   begin(): ProgramRun;
 }

@@ -1,5 +1,6 @@
 import { type ChoiceFunctionName, isChoice, resultTypeOf } from "@ringtide/sql";
 import { type SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
+import { keepsFloats } from "../functions/kernel.ts";
 import type { BoundExpression, Program } from "./bound.ts";
 import { programOf } from "./program.ts";
 
@@ -48,7 +49,7 @@ export function withoutChoices(expression: BoundExpression, firstPlace: number):
     const stage = Math.max(0, ...reads.map((place) => (calls[place - firstPlace]?.stage ?? -1) + 1));
     const at = firstPlace + calls.length;
     calls.push({ function: name, parameters, input, keys: inputs.slice(1).map(programOf), reads, at, type, stage });
-    return { kind: "column", at, type, name };
+    return { kind: "column", at, type, name, hasFloats: keepsFloats(name, input) };
   };
   return { rest: takeOut(expression), calls };
 }

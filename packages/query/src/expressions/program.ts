@@ -11,7 +11,7 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
-import { type Computation, type Input, ofColumns } from "../functions/kernel.ts";
+import { type Computation, type Input, keepsFloats, ofColumns } from "../functions/kernel.ts";
 import { toDoubles } from "../functions/numbers.ts";
 import { timeColumn } from "../functions/points.ts";
 import { type Composer, EXPANSIONS, ROW_FUNCTIONS } from "../functions/row-functions.ts";
@@ -38,7 +38,8 @@ export function programOf(expression: BoundExpression): Program {
   const builder = new ProgramBuilder();
   const output = builder.add(expression);
   const { slots, steps } = builder;
-  return { type: builder.slotAt(output).type, begin: () => runOf(slots, steps, output) };
+  const { type, hasFloats } = builder.slotAt(output);
+  return { type, hasFloats, begin: () => runOf(slots, steps, output) };
 }
 
 /** Lists the subexpressions in postorder. It is iterative, so deep expressions cannot overflow the stack. */
@@ -108,8 +109,8 @@ class ProgramBuilder {
         }));
       }
       case "column": {
-        const { at, type, name, floatDevices } = leaf;
-        return this.#slot(`column ${at}`, () => ({ type, name, floatDevices, read: (batch) => columnAt(batch, at) }));
+        const { at, type, name, hasFloats } = leaf;
+        return this.#slot(`column ${at}`, () => ({ type, name, hasFloats, read: (batch) => columnAt(batch, at) }));
       }
     }
   }
@@ -147,7 +148,8 @@ class ProgramBuilder {
     const inputs = places.map((place) => this.slotAt(place));
     const type = checkedType(name, inputs, parameters);
     if (name in EXPANSIONS) return EXPANSIONS[name as keyof typeof EXPANSIONS](places, this.#composer, parameters);
-    return this.#compute({ type, name: `${name}(…)` }, computationOf(name, inputs, parameters), places);
+    const slot = { type, name: `${name}(…)`, hasFloats: keepsFloats(name, inputs[0]) };
+    return this.#compute(slot, computationOf(name, inputs, parameters), places);
   }
 
   #list({ function: name, inputs, parameters }: Call, places: readonly number[]): number {

@@ -16,7 +16,6 @@ import {
   typeName,
 } from "@ringtide/tsfile";
 import { withNulls } from "../columns.ts";
-import { isPartitioned, startOf } from "../partitions.ts";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
 import { type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
@@ -52,18 +51,21 @@ function comparisonWith(subject: Input, comparison: Comparison, { constant }: In
   });
 }
 
-/** A decimal means another number for FLOAT than for DOUBLE, so the rows of each device get the test for its type. */
-function testByType({ type, floatDevices }: Input, testFor: (type: SeriesType) => ListTest): Kernel {
+/**
+ * A decimal means another number for FLOAT than for DOUBLE. The rows of a shared column no longer have the type of their
+ * series, so a value that FLOAT can represent counts as one.
+ */
+function testByType({ type, hasFloats }: Input, testFor: (type: SeriesType) => ListTest): Kernel {
   const test = testFor(type);
-  const floatTest = floatDevices && testFor(DataType.FLOAT);
-  return ([column], batch) => {
+  const floatTest = hasFloats === true ? testFor(DataType.FLOAT) : undefined;
+  return ([column]) => {
     assert(column !== undefined, "the input column exists");
     const values = test(column);
-    if (floatTest !== undefined && isPartitioned(batch)) {
+    if (floatTest !== undefined) {
+      const numbers = doublesIn(column);
       const ofFloats = floatTest(column);
-      for (const [at, device] of batch.partitions.entries())
-        if (floatDevices?.has(device))
-          values.set(ofFloats.subarray(startOf(batch, at), batch.ends[at]), startOf(batch, at));
+      for (let row = 0; row < values.length; row++)
+        if (Math.fround(numbers[row] as number) === numbers[row]) values[row] = ofFloats[row] as number;
     }
     return { type: DataType.BOOLEAN, values, present: column.present };
   };
@@ -199,11 +201,10 @@ export const coalesce: Preparation = (inputs) => {
 
 export const nullIf: Preparation = ([input, marker]) => {
   assert(input !== undefined && marker?.constant !== undefined, "nullif has a value and a constant");
-  const test = typedComparison(input.name, input.type, "!=", marker.constant);
-  return ofColumns([0], ([column]) => {
+  const differs = comparisonWith(input, "!=", marker);
+  return ofColumns([0], ([column], batch, allocate) => {
     assert(column !== undefined, "the input column exists");
-    const isKept = new Uint8Array(rowsOf(column));
-    compareColumn(column, isKept.length, test, isKept);
+    const isKept = differs([column], batch, allocate).values as Uint8Array;
     // The buffer of a DOUBLE input may be reused after this step.
     return withNulls(column.type === DataType.DOUBLE ? { ...column, values: column.values.slice() } : column, isKept);
   });

@@ -1,4 +1,4 @@
-import type { Literal } from "@ringtide/sql";
+import { entryOf, type FunctionName, type Literal } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, hasBit, type SeriesType } from "@ringtide/tsfile";
 import type { Work } from "../work.ts";
 import { doublesIn } from "./numbers.ts";
@@ -10,8 +10,13 @@ export interface Input {
   readonly name: string;
   /** The value, if it is the same in all rows. */
   readonly constant?: Literal;
-  /** See `RowColumn.floatDevices`. */
-  readonly floatDevices?: ReadonlySet<string> | undefined;
+  /** See `RowColumn.hasFloats`. */
+  readonly hasFloats?: boolean | undefined;
+}
+
+/** True if the results of a function are values of its first input, and some of those were FLOAT. */
+export function keepsFloats(name: FunctionName, input: Pick<Input, "hasFloats"> | undefined): boolean {
+  return input?.hasFloats === true && entryOf(name).result === "input";
 }
 
 /** Allocates a result buffer. It may hold stale values, so every row must be written. */

@@ -14,6 +14,7 @@ import {
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
+import { keepsFloats } from "../functions/kernel.ts";
 import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
 import {
   type AggregateColumn,
@@ -100,6 +101,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
         operands,
         needsFirstOperand,
         isMissing,
+        hasFloats: keepsFloats(name, read[0]),
         match,
       };
       const call = { name, inputs, parameters, type };

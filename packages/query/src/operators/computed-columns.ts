@@ -342,7 +342,8 @@ class ColumnCompiler {
       operands.map(({ name }) => name),
       this.#run.source.rules,
     );
-    const named = { name: alias ?? key, key, item, prefix, type: program.type, aggregate: undefined };
+    const { type, hasFloats } = compiled.program;
+    const named = { name: alias ?? key, key, item, prefix, type, hasFloats, aggregate: undefined };
     return {
       column: { ...named, isHidden, isMissing, operands, needsFirstOperand, match },
       operandPlaces: operands.map(({ at }) => at),

@@ -11,7 +11,7 @@ import {
   SeriesType,
   typeName,
 } from "@ringtide/tsfile";
-import type { MemoryBudget, QueryPacer } from "../budget.ts";
+import type { QueryPacer } from "../budget.ts";
 import { constantText } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
 import type {
@@ -37,14 +37,8 @@ type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
 /** Matches the path node that the parser creates for a string literal in SELECT; see `Syntax.selectsTexts`. */
 const TEXT_AS_NAME = /^"'.*'"$/s;
 
-const FLOAT_DEVICE_BYTES = 48;
-
 /** If `constant` is set, every row has that text. With `isOfOneType`, values of narrower types have other columns. */
-interface MeasurementColumn extends RowColumn {
-  readonly constant?: string;
-  readonly isOfOneType?: true;
-  readonly floatDevices?: Set<string> | undefined;
-}
+type MeasurementColumn = RowColumn & { readonly constant?: string; readonly isOfOneType?: true };
 
 /** Implements ALIGN BY DEVICE: a partition for each device, with a column per measurement of each item. */
 export async function alignMeasurements(
@@ -57,7 +51,7 @@ export async function alignMeasurements(
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.rules.keepsColumns) return noRows();
   const columns = await (run.source.pathTags?.rowMarker === undefined ? columnsOf : columnsByType)(run, devices);
-  const runs = withFloatDevices(rows.runs ?? listedRuns(run, devices), columns, run.budget);
+  const runs = rows.runs ?? listedRuns(run, devices);
   const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run, one, slice, columns);
   // Joining a device that lacks nearly all columns copies its nulls. That is wasted if the result separates the devices.
   const staysApart = ({ part }: MergedRun) =>
@@ -107,7 +101,7 @@ async function columnsOf(
             );
           }
           seen.set(one.measurement, { type: common, path: known.path });
-          if (type === DataType.FLOAT && item.aggregate === undefined) floats.add(one.measurement);
+          if (type === DataType.FLOAT) floats.add(one.measurement);
         }
       }
     }
@@ -129,7 +123,7 @@ async function columnsOf(
         key,
         type,
         isMissing,
-        floatDevices: type === DataType.DOUBLE && floats.has(key) ? new Set() : undefined,
+        hasFloats: type === DataType.DOUBLE && floats.has(key),
       });
   }
   return columns;
@@ -183,28 +177,6 @@ async function* listedRuns(
       yield runOf(rows.batch);
     }
   }
-}
-
-/** Completes the `floatDevices` of the columns as the devices arrive. */
-function withFloatDevices(
-  merged: AsyncIterable<readonly MergedRun[]>,
-  columns: readonly MeasurementColumn[],
-  budget: MemoryBudget,
-): AsyncIterable<readonly MergedRun[]> {
-  const mixed = columns.filter(({ floatDevices }) => floatDevices !== undefined);
-  async function* recorded(): AsyncGenerator<readonly MergedRun[]> {
-    for await (const runs of merged) {
-      for (const { device, part } of runs)
-        for (const { key, floatDevices } of mixed) {
-          const type = part.series.find(({ measurement }) => measurement === key)?.type;
-          if (type !== DataType.FLOAT || floatDevices?.has(device)) continue;
-          budget.reserve(FLOAT_DEVICE_BYTES + device.length);
-          floatDevices?.add(device);
-        }
-      yield runs;
-    }
-  }
-  return mixed.length === 0 ? merged : recorded();
 }
 
 /** Returns a slice of a run's part with the columns of the result. A column that the part lacks is null. */

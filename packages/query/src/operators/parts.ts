@@ -3,7 +3,7 @@ import { type Column, type ColumnBatch, concatBatches, hasBytes, sliceBatch } fr
 import type { QueryPacer } from "../budget.ts";
 import { textBytes } from "../columns.ts";
 import { checkTextBytes } from "../functions/text-writer.ts";
-import { isPartitioned, type PartitionedBatch, slicePartitions } from "../partitions.ts";
+import { type PartitionedBatch, slicePartitions } from "../partitions.ts";
 import type { Work } from "../work.ts";
 import { rowsPerBatch } from "./merge.ts";
 
@@ -42,7 +42,7 @@ export class Parts {
   ): AsyncGenerator<readonly [PartitionedBatch, readonly Column[]]> {
     const maxGrownBytes = batch.partitions.length > 1 ? MAX_PART_BYTES : Number.POSITIVE_INFINITY;
     for (let from = 0; from < batch.rows; ) {
-      const { rows, columns } = await this.#firstRows(slicePartitions(batch, from, batch.rows), compute, maxGrownBytes);
+      const { rows, columns } = await this.#firstRows(sliceBatch(batch, from, batch.rows), compute, maxGrownBytes);
       yield [slicePartitions(batch, from, from + rows), columns];
       from += rows;
     }
@@ -108,18 +108,14 @@ function* onFittingRows<T>(
   } catch (error) {
     if (part.rows <= 1 || !hasCode(error, "QUERY_TOO_LARGE")) throw error;
     yield;
-    return yield* onFittingRows(sliceOf(part, 0, part.rows >>> 1), work);
+    return yield* onFittingRows(sliceBatch(part, 0, part.rows >>> 1), work);
   }
 }
 
 /** Returns at most `maxRows` rows, starting at `from`. */
 function partOf(batch: ColumnBatch, from: number, maxRows: number): ColumnBatch {
-  const part = sliceOf(batch, from, Math.min(from + maxRows, batch.rows));
+  const part = sliceBatch(batch, from, Math.min(from + maxRows, batch.rows));
   return part.rows > 1 && longestText(part.columns) > MAX_PART_BYTES ? partOf(batch, from, part.rows >>> 1) : part;
-}
-
-function sliceOf(batch: ColumnBatch, from: number, to: number): ColumnBatch {
-  return isPartitioned(batch) ? slicePartitions(batch, from, to) : sliceBatch(batch, from, to);
 }
 
 /** Returns the size in bytes of the largest text column. */

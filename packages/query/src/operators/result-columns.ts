@@ -22,7 +22,7 @@ export function isSameName(a: string, b: string): boolean {
 
 /** A column of an inner result, with the position of its values. */
 interface InnerColumn
-  extends Pick<RowColumn, "name" | "type">,
+  extends Pick<RowColumn, "name" | "type" | "hasFloats">,
     Partial<Pick<RowColumn, "isMissing" | "prefix" | "item" | "aggregate" | "match">> {
   readonly source?: string | undefined;
   readonly origin: "column" | "key" | "row";
@@ -63,9 +63,28 @@ export function resolveColumns(results: readonly Rows[], merge: ResultsMerge): R
     const found = resolver.columnsOf(planned);
     checkAlias(planned.alias, found.length);
     return found.map((column): RowColumn => {
-      const { name, type, aggregate, source = plainNode(name), isMissing = false, prefix = 0, match } = column;
+      const {
+        name,
+        type,
+        hasFloats,
+        aggregate,
+        source = plainNode(name),
+        isMissing = false,
+        prefix = 0,
+        match,
+      } = column;
       read.push(column);
-      const own = { name: planned.alias ?? name, key: name, type, item, prefix, isMissing, aggregate, source };
+      const own = {
+        name: planned.alias ?? name,
+        key: name,
+        type,
+        hasFloats,
+        item,
+        prefix,
+        isMissing,
+        aggregate,
+        source,
+      };
       // In an outer query of SQL, a name is a column, and does not stand for devices.
       return merge.names.of === "operands" && merge.keys.length === 0 ? { ...own, match } : own;
     });
@@ -78,10 +97,10 @@ function innerColumns({ columns }: Rows, { plan, select }: ResultInput): readonl
   const tags = select.shape === "pivot" ? keyNamesOf(select) : [];
   const aliases = new Set(select.items.map(({ alias }) => alias));
   const values = columns.map((column, at): InnerColumn => {
-    const { name, type, item, isMissing = false, prefix = 0, match } = column;
+    const { name, type, hasFloats, item, isMissing = false, prefix = 0, match } = column;
     const isKey = column.isPartitionKey ?? tags.includes(name);
     const source = aliases.has(name) ? undefined : sourceOfColumn(column);
-    return { name, type, item, isMissing, prefix, match, isKey, origin: "column", at, source };
+    return { name, type, hasFloats, item, isMissing, prefix, match, isKey, origin: "column", at, source };
   });
   return [...keys.map((name, at): InnerColumn => ({ name, type: DataType.TEXT, origin: "key", at })), ...values];
 }

@@ -13,6 +13,8 @@ export interface SetMeasurement {
   readonly aggregate: AggregateName | undefined;
   readonly measurement: string;
   readonly type: SeriesType;
+  /** See `RowColumn.hasFloats`. */
+  readonly hasFloats?: boolean;
 }
 
 /** A column that replicas send: the points of a measurement, or one of its partial aggregates. */
@@ -61,6 +63,7 @@ export class SetLayout {
   private constructor(items: readonly SetItem[], series: readonly ResolvedSeries[]) {
     this.#itemsOfPattern = Map.groupBy(items, ({ pattern }) => pattern);
     const found = new Map<string, SetMeasurement & { readonly first: ResolvedSeries }>();
+    const floats = new Set<string>();
     for (const one of series)
       for (const { item, name, pattern } of this.#itemsOf(one)) {
         if (name !== undefined) aggregateColumns([{ name, pattern, item }], [one], false);
@@ -68,7 +71,9 @@ export class SetLayout {
         const key = columnKey(item, name, measurement);
         const { first = one, type = one.type } = found.get(key) ?? {};
         const common = ignoresValues(name) ? type : requireCommonType(type, first, one);
-        found.set(key, { item, aggregate: name, measurement, first, type: common });
+        if (one.type === DataType.FLOAT) floats.add(key);
+        const hasFloats = common === DataType.DOUBLE && floats.has(key);
+        found.set(key, { item, aggregate: name, measurement, first, type: common, hasFloats });
       }
     this.measurements = [...found.values()].sort(
       (a, b) => a.item - b.item || comparePaths(a.measurement, b.measurement),
