@@ -92,7 +92,7 @@ describe("spans", () => {
     );
   });
 
-  it("keep the rows of other series, and those that were written after a deletion", async () => {
+  it("keep a row until all its series are deleted, and one that was written after a deletion", async () => {
     const host = await startNamed();
     const since = host.engine.changes.now();
     insert(host, block(A, [5n], ["s", DataType.DOUBLE, [1]], ["other", DataType.DOUBLE, [1]]));
@@ -103,6 +103,8 @@ describe("spans", () => {
       { device: A, spans: [{ from: 5n, to: 5n }] },
       { device: B, spans: [{ from: 2n, to: 2n }] },
     ]);
+    await remove(host, deletion(`${A}.other`, MIN_TIME, 9n));
+    expect(await spansSince(host, since)).toMatchObject([{ device: B }]);
   });
 
   it.each([0, 1 << 20])("are those of the devices with a matching series, with %i bytes of marks", async (bytes) => {

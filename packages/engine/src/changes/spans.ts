@@ -99,10 +99,12 @@ export async function* spansOfSources(
  */
 function firstKeptTime(source: Source, deletions: readonly Deletion[], upTo: number): bigint {
   const { from, to } = rangeOf(source, source.first, source.last);
-  return deletionsOver(deletions, source.index, from, to)
-    .filter(({ index, seriesIds }) => index <= upTo && source.seriesIds.every((id) => seriesIds.has(id)))
-    .sort((a, b) => Number(a.from - b.from))
-    .reduce((kept, deleted) => (deleted.from <= kept ? later(kept, deleted.to + 1n) : kept), from);
+  const applied = deletionsOver(deletions, source.index, from, to).filter(({ index }) => index <= upTo);
+  if (applied.length === 0) return from;
+  applied.sort((a, b) => Number(a.from - b.from));
+  const ofSeries = (id: number): bigint =>
+    applied.reduce((kept, one) => (one.from <= kept && one.seriesIds.has(id) ? later(kept, one.to + 1n) : kept), from);
+  return source.seriesIds.map(ofSeries).reduce(earlier, to + 1n);
 }
 
 function rangeOf({ base }: Source, first: number, last: number): TimeRange {
