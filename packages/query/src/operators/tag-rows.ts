@@ -34,7 +34,8 @@ export class TagColumns {
     const known = this.aggregates[at] ?? { ...column, name: this.#step.aliases[column.item] ?? column.name };
     const type = combinedType(column.name, known.type, column.type);
     this.#positions.set(id, at);
-    this.aggregates[at] = { ...known, type };
+    const hasFloats = [known, column].some((one) => one.type === DataType.FLOAT || one.hasFloats === true);
+    this.aggregates[at] = { ...known, type, hasFloats: hasFloats && type === DataType.DOUBLE };
     return at;
   }
 
