@@ -25,6 +25,8 @@ import { targetDevicesOf, type Unit } from "./units.ts";
 interface ComparedSlice {
   /** The times of the results. */
   readonly rows: RunRange;
+  /** If set, the run also computes results after `rows`, which are not written. */
+  readonly writtenEnd?: bigint | undefined;
   /** Earlier results are never removed, because an earlier run may have written them. */
   readonly removableFrom: bigint;
   /** Undefined means all. */
@@ -129,6 +131,7 @@ export class Comparison {
     this.#computed.set(path, computed);
     return (time, value) => {
       this.#count();
+      if (this.#slice.writtenEnd !== undefined && time >= this.#slice.rows.end) return false;
       computed.add(time);
       const known = stored?.values.get(time);
       if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);

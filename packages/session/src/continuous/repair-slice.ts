@@ -21,6 +21,8 @@ export interface Slice {
   readonly border: bigint;
   readonly range: RunRange;
   readonly removableFrom: bigint;
+  /** If set, the windows that end later are computed, but keep their results, which later runs may have written. */
+  readonly writtenEnd?: bigint | undefined;
   /** Undefined means all. */
   readonly units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -56,7 +58,8 @@ export async function repairSlice(
   const { assignment, definition, border, range, units } = slice;
   const rows = definition.grid.rowsOf(range);
   const horizons = await horizonsOf(options, slice);
-  const comparison = new Comparison({ ...slice, rows, protection });
+  const written = definition.grid.rowsOf({ start: range.start, end: slice.writtenEnd ?? range.end });
+  const comparison = new Comparison({ ...slice, rows: written, protection });
   const within = units?.flatMap(({ devices }) => devices);
   const run = {
     assignment,

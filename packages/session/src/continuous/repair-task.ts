@@ -1,7 +1,7 @@
 import { hasCode, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { roughTicks } from "@ringtide/sql";
-import { MAX_TIME } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
@@ -46,7 +46,7 @@ const MARGIN_WINDOWS = 4n;
 /** Recomputes the windows that some changes reach, one slice at a time. Its ranges contain the ends of those windows. */
 export class RepairTask {
   /** All windows that end before this time are done. */
-  start: bigint;
+  #start: bigint;
   readonly order: TaskOrder;
   readonly #options: SessionServiceOptions;
   readonly #parts: QueryParts;
@@ -54,6 +54,8 @@ export class RepairTask {
   #isPrepared = false;
   #end: bigint;
   #changedFrom: bigint;
+  /** Where the runs end that were repeated because they read the change. The later runs of their windows must follow. */
+  #repeatedEnd = MIN_TIME;
   /** Undefined if the query cannot be divided. */
   #units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -72,9 +74,15 @@ export class RepairTask {
     this.#parts = parts;
     this.#assignment = assignment;
     this.order = order;
-    this.start = order.changed.start;
+    this.#start = order.changed.start;
     this.#end = order.changed.end;
     this.#changedFrom = order.changed.start;
+  }
+
+  /** What another task would have to do if this one ended early. It is never empty, as overlapping runs may be left. */
+  get remaining(): RunRange {
+    const { end } = this.order.changed;
+    return { start: earlier(this.#start, end - 1n), end };
   }
 
   /** Does the next slice, and returns true if that was the last one. After an error, it can be called again. */
@@ -120,9 +128,10 @@ export class RepairTask {
     const { start, end, changedFrom } = isWidened ? await this.#widen(definition, limits) : this.#asOrdered();
     const horizons = await this.#horizonsOfUnits(definition);
     const finalBefore = this.#reportFinal(definition, limits, horizons);
-    this.start = later(start, limits.start);
+    this.#start = later(start, limits.start);
     // A missed window gets its result from the rows that are left.
-    if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
+    if (kind !== "missed" && !definition.reach.repeatsRuns)
+      this.#start = later(this.#start, finalBefore ?? this.#start);
     this.#end = earlier(end, limits.end);
     if (kind !== "missed" && end < limits.end) this.#end = grid.lastTimeOfFirstFrom(grid.floor(end - 1n)) + 1n;
     // Final results always differ from what is left of their rows, so only a known change makes them suspect.
@@ -135,7 +144,7 @@ export class RepairTask {
   /** Horizons outside the range have the same effect, so they do not divide the sets. */
   #orderByHorizon({ grid, timing, translated }: Definition, horizons: UnitHorizons): void {
     const back = roughTicks(timing.startBefore, this.#options.precision) + (translated?.lookBackTicks ?? 0n);
-    const first = this.start - back;
+    const first = this.#start - back;
     const finalUntil = (unit: Unit) => grid.floor(earlier(later(horizons.get(unit) ?? first, first), this.#end) - 1n);
     const known = new Map(this.#units?.map((unit) => [unit, finalUntil(unit)]));
     this.#units = Array.from(known)
@@ -222,19 +231,19 @@ export class RepairTask {
       changedFrom: this.#changedFrom,
     };
     if (reach.repeatsRuns) {
-      const border = firstRunFrom(definition, this.start);
+      const border = firstRunFrom(definition, this.#start);
       const whole = rangeOfRun(definition, border);
       const range = { start: later(whole.start, this.#unexpiredFrom(definition)), end: whole.end };
-      if (border >= next || range.start >= end) return undefined;
+      if (border >= next || range.start >= later(end, this.#repeatedEnd)) return undefined;
       const isFirst = border <= schedule.first;
       const removableFrom = grid.rowsOf(
         isFirst ? { ...range, end: range.start } : rangeOfRun(definition, border - 1n),
       ).end;
-      return { ...slice, border, range, removableFrom };
+      return { ...slice, border, range, removableFrom, writtenEnd: range.start < end ? undefined : this.#repeatedEnd };
     }
-    if (this.start >= end) return undefined;
+    if (this.#start >= end) return undefined;
     const ticks = this.#windows * windowTicksOf(definition, this.#options.precision);
-    const range = { start: this.start, end: earlier(this.start + ticks, end) };
+    const range = { start: this.#start, end: earlier(this.#start + ticks, end) };
     return { ...slice, border: next - 1n, range, removableFrom: grid.rowsOf(range).start };
   }
 
@@ -287,14 +296,15 @@ export class RepairTask {
   }
 
   /** Continues after a range that all units have done. */
-  async #advance({ definition, border, range }: Slice): Promise<void> {
+  async #advance({ definition, border, range, writtenEnd }: Slice): Promise<void> {
     const { reach, schedule } = definition;
+    if (reach.repeatsRuns) this.#repeatedEnd = writtenEnd ?? range.end;
     const after = reach.repeatsRuns ? schedule.rangeOf(border).end : range.end;
     // The windows of other queries may have results without rows of their own.
     const skips = this.#points === 0 && reach.forward === "none" && after < this.#end;
     const start = skips ? later(after, await this.#nextPoint(definition, after)) : after;
     if (this.#points < FEW_POINTS) this.#windows = earlier(this.#windows * GROWTH, this.#maxWindows);
-    this.start = start;
+    this.#start = start;
     this.#nextUnit = 0;
     this.#points = 0;
   }
