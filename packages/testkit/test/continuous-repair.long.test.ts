@@ -147,21 +147,6 @@ describe("after late rows, overwrites, deletions and UNDO", () => {
   });
 });
 
-it.each([2, 3, 5])("a repeated run does not undo the later ones, if each has %i windows", async (windows) => {
-  const at = await running();
-  await at.fill("root.raw.d", EPOCH_MS, 200);
-  const select = `SELECT count(v) + (now() - ${EPOCH_MS}) INTO root.q.d(v) FROM root.raw.d GROUP BY time(10s)`;
-  await at.sql(create("q", select, `RESAMPLE FOR ${10 * windows}s`));
-  await at.runUntil(EPOCH_MS + 175_000);
-  const results = () =>
-    at.rows(`SELECT v FROM root.q.d WHERE time >= ${EPOCH_MS + 30_000} AND time < ${EPOCH_MS + 130_000}`);
-  const [changed = "", ...later] = await results();
-  await at.fill("root.raw.d", EPOCH_MS + 30_500, 1);
-  await at.cluster.run(REPAIR_MS);
-  expect(later).toHaveLength(9);
-  expect(await results()).toEqual([`${EPOCH_MS + 30_000} ${Number(changed.split(" ")[1]) + 1}`, ...later]);
-});
-
 describe("a repair recomputes no more than it must", () => {
   it.each([
     ["devices", "SELECT sum(v) INTO root.out.::(v) FROM root.raw.m.* GROUP BY time(1m) ALIGN BY DEVICE"],

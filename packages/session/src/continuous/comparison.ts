@@ -9,7 +9,7 @@ import {
   levelsOf,
   type SelectIntoStatement,
 } from "@ringtide/sql";
-import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import { MAX_TIME, timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { blockWithPoints, type TargetBlock } from "../into/blocks.ts";
 import type { Pattern } from "../into/paths.ts";
 import type { Computed } from "../into/select-into.ts";
@@ -18,6 +18,7 @@ import type { WorkingQuery } from "../queries.ts";
 import type { Finality, FinalityOf } from "./finality.ts";
 import { hullOf } from "./pending-changes.ts";
 import type { Protection } from "./protection.ts";
+import type { Repetition } from "./repeated-runs.ts";
 import type { RunRange } from "./schedule.ts";
 import { openAll, readByDevice, selectOf } from "./source-reads.ts";
 import { targetDevicesOf, type Unit } from "./units.ts";
@@ -25,8 +26,8 @@ import { targetDevicesOf, type Unit } from "./units.ts";
 interface ComparedSlice {
   /** The times of the results. */
   readonly rows: RunRange;
-  /** If set, the run also computes results after `rows`, which are not written. */
-  readonly writtenEnd?: bigint | undefined;
+  /** Set if the slice repeats a run, which may also compute results outside `rows`. */
+  readonly repetition?: Repetition;
   /** Earlier results are never removed, because an earlier run may have written them. */
   readonly removableFrom: bigint;
   /** Undefined means all. */
@@ -126,19 +127,24 @@ export class Comparison {
     hasSums: boolean,
   ): (time: bigint, value: Value) => boolean {
     const path = pathOf(target);
-    const replacesFrom = this.#slice.protection?.replacesFrom(target);
+    const { rows, repetition, protection, isMissed } = this.#slice;
+    const replacesFrom = protection?.replacesFrom(target);
     const computed = this.#computed.get(path) ?? new Set();
     this.#computed.set(path, computed);
     return (time, value) => {
       this.#count();
-      if (this.#slice.writtenEnd !== undefined && time >= this.#slice.rows.end) return false;
+      if (repetition !== undefined && (time < rows.start || time >= rows.end)) return false;
       computed.add(time);
       const known = stored?.values.get(time);
-      if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);
+      if (known === undefined) {
+        const isAdded = isMissed || time >= (horizon ?? time);
+        if (isAdded && protection !== undefined) repetition?.added.add(path, time);
+        return isAdded;
+      }
       // The target may have another numeric type than the column.
       if (String(known) === String(value) || (hasSums && isSameSum(known, value))) return false;
       const isFinal = time < (replaceableFrom ?? time);
-      if (!isFinal && time >= (replacesFrom ?? time)) return true;
+      if (!isFinal && (time >= (replacesFrom ?? time) || repetition?.added.has(path, time) === true)) return true;
       if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time, isFinal);
       return false;
     };
@@ -171,8 +177,9 @@ export class Comparison {
 
   #keep(time: bigint, isFinal: boolean): void {
     const range = { start: time, end: time + 1n };
-    if (!isFinal) this.spared = hullOf(this.spared, range);
-    else if (time >= this.#slice.changedFrom) this.kept = hullOf(this.kept, range);
+    const { changedFrom, repetition } = this.#slice;
+    if (isFinal && time >= changedFrom) this.kept = hullOf(this.kept, range);
+    if (!isFinal && time < (repetition?.recomputedFrom ?? MAX_TIME)) this.spared = hullOf(this.spared, range);
   }
 
   #count(): void {

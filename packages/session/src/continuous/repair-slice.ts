@@ -7,6 +7,7 @@ import { Comparison, type StaleResults } from "./comparison.ts";
 import type { Definition } from "./definition.ts";
 import { type Horizons, readHorizons } from "./horizons.ts";
 import type { Protection } from "./protection.ts";
+import type { Repetition } from "./repeated-runs.ts";
 import { creatorOf, type QueryParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { SetMembers } from "./set-horizons.ts";
@@ -21,8 +22,9 @@ export interface Slice {
   readonly border: bigint;
   readonly range: RunRange;
   readonly removableFrom: bigint;
-  /** If set, the windows that end later are computed, but keep their results, which later runs may have written. */
-  readonly writtenEnd?: bigint | undefined;
+  /** The part of `range` whose results may change. It is all of it, unless the slice repeats a run. */
+  readonly written: RunRange;
+  readonly repetition?: Repetition;
   /** Undefined means all. */
   readonly units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -56,10 +58,9 @@ export async function repairSlice(
   protection: Protection | undefined,
 ): Promise<SliceOutcome> {
   const { assignment, definition, border, range, units } = slice;
-  const rows = definition.grid.rowsOf(range);
+  const rows = definition.grid.rowsOf(slice.written);
   const horizons = await horizonsOf(options, slice);
-  const written = definition.grid.rowsOf({ start: range.start, end: slice.writtenEnd ?? range.end });
-  const comparison = new Comparison({ ...slice, rows: written, protection });
+  const comparison = new Comparison({ ...slice, rows, protection });
   const within = units?.flatMap(({ devices }) => devices);
   const run = {
     assignment,
@@ -67,7 +68,7 @@ export async function repairSlice(
     border,
     range,
     horizons,
-    newFrom: rows.end,
+    newFrom: definition.grid.rowsOf(range).end,
     isEarly: false,
     repair: { within, comparison },
   };

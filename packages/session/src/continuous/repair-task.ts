@@ -1,16 +1,17 @@
 import { hasCode, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { roughTicks } from "@ringtide/sql";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { MAX_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import { type Definition, rangeOfRun, windowTicksOf, writtenRangeOf } from "./definition.ts";
+import { type Definition, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
-import { type ChangedRange, hullOf } from "./pending-changes.ts";
+import { type ChangedRange, hullOf, type RepairKind } from "./pending-changes.ts";
 import { AFTER_LOSS, AFTER_SKIP, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
+import { RepeatedRuns } from "./repeated-runs.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { SetMembers } from "./set-horizons.ts";
@@ -19,8 +20,7 @@ import { divisionOfTranslated } from "./translated-run.ts";
 import { listUnits, type Unit } from "./units.ts";
 
 export interface TaskOrder {
-  /** `missed` windows may have no results yet. A `refresh` may begin before the query's first window. */
-  readonly kind: "changes" | "missed" | "refresh" | "skipped";
+  readonly kind: RepairKind;
   readonly changed: ChangedRange;
   /** Called for results that may remain wrong. */
   readonly report: (range: RunRange, reason: string) => void;
@@ -54,8 +54,8 @@ export class RepairTask {
   #isPrepared = false;
   #end: bigint;
   #changedFrom: bigint;
-  /** Where the runs end that were repeated because they read the change. The later runs of their windows must follow. */
-  #repeatedEnd = MIN_TIME;
+  /** Set if the results depend on their runs. */
+  #repeated: RepeatedRuns | undefined;
   /** Undefined if the query cannot be divided. */
   #units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -81,8 +81,8 @@ export class RepairTask {
 
   /** What another task would have to do if this one ended early. It is never empty, as overlapping runs may be left. */
   get remaining(): RunRange {
-    const { end } = this.order.changed;
-    return { start: earlier(this.#start, end - 1n), end };
+    const { start, end } = this.order.changed;
+    return { start: earlier(later(this.#start, start), end - 1n), end };
   }
 
   /** Does the next slice, and returns true if that was the last one. After an error, it can be called again. */
@@ -98,9 +98,9 @@ export class RepairTask {
       if (!isErrorOfTarget(error) && !hasCode(error, "QUERY_TOO_LARGE")) throw error;
       // A run skips such targets too, as long as it can write others.
       const { code, message } = error as RingtideError;
-      if (code !== "QUERY_TOO_LARGE") this.order.onSkipped(slice.range);
+      if (code !== "QUERY_TOO_LARGE") this.order.onSkipped(slice.written);
       if (code === "QUERY_TOO_LARGE" || this.order.kind !== "skipped")
-        this.order.report(definition.grid.rowsOf(slice.range), `their repair failed with ${code}: ${message}`);
+        this.order.report(definition.grid.rowsOf(slice.written), `their repair failed with ${code}: ${message}`);
     }
     this.#nextUnit += slice.units?.length ?? Number.POSITIVE_INFINITY;
     if (this.#nextUnit >= (this.#units?.length ?? 0)) await this.#advance(slice);
@@ -138,6 +138,8 @@ export class RepairTask {
     this.#changedFrom =
       changed.how === "unknown" ? MAX_TIME : grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
     if (this.#keys !== undefined) this.#orderByHorizon(definition, horizons);
+    if (definition.reach.repeatsRuns)
+      this.#repeated = new RepeatedRuns(definition, kind, { start: this.#start, end: this.#end });
     this.#isPrepared = true;
   }
 
@@ -217,10 +219,8 @@ export class RepairTask {
   }
 
   #nextSlice(definition: Definition): Slice | undefined {
-    const { schedule, grid, reach } = definition;
+    const { schedule, grid } = definition;
     const { next = schedule.first } = this.#assignment;
-    // The schedule goes back if the clocks were ahead.
-    const end = earlier(this.#end, writtenRangeOf(definition, next).end);
     if (this.#units?.length === 0) return undefined;
     const slice = {
       assignment: this.#assignment,
@@ -230,21 +230,16 @@ export class RepairTask {
       isMissed: this.order.kind === "missed",
       changedFrom: this.#changedFrom,
     };
-    if (reach.repeatsRuns) {
-      const border = firstRunFrom(definition, this.#start);
-      const whole = rangeOfRun(definition, border);
-      const range = { start: later(whole.start, this.#unexpiredFrom(definition)), end: whole.end };
-      if (border >= next || range.start >= later(end, this.#repeatedEnd)) return undefined;
-      const isFirst = border <= schedule.first;
-      const removableFrom = grid.rowsOf(
-        isFirst ? { ...range, end: range.start } : rangeOfRun(definition, border - 1n),
-      ).end;
-      return { ...slice, border, range, removableFrom, writtenEnd: range.start < end ? undefined : this.#repeatedEnd };
+    if (this.#repeated !== undefined) {
+      const run = this.#repeated.next(definition, next, this.#unexpiredFrom(definition));
+      return run && { ...slice, ...run };
     }
+    // The schedule goes back if the clocks were ahead.
+    const end = earlier(this.#end, writtenRangeOf(definition, next).end);
     if (this.#start >= end) return undefined;
     const ticks = this.#windows * windowTicksOf(definition, this.#options.precision);
     const range = { start: this.#start, end: earlier(this.#start + ticks, end) };
-    return { ...slice, border: next - 1n, range, removableFrom: grid.rowsOf(range).start };
+    return { ...slice, border: next - 1n, range, written: range, removableFrom: grid.rowsOf(range).start };
   }
 
   /** Returns undefined for the whole query. */
@@ -259,14 +254,14 @@ export class RepairTask {
   }
 
   async #repair(slice: Slice): Promise<void> {
-    const { start, end } = slice.definition.grid.rowsOf(slice.range);
+    const { start, end } = slice.definition.grid.rowsOf(slice.written);
     if (start >= end) return;
     const protection = await this.#protectionOf(slice);
     const outcome = await repairSlice(this.#options, this.#parts, slice, protection);
     const { points, warning, unrepaired, skipsTargets } = outcome;
     this.#points = Math.max(this.#points, points);
     if (warning !== undefined) this.#assignment.warn(warning);
-    if (skipsTargets) this.order.onSkipped(slice.range);
+    if (skipsTargets) this.order.onSkipped(slice.written);
     // The run has reported these targets, and the windows will be tried again.
     if (skipsTargets && this.order.kind === "skipped") return;
     for (const [range, reason] of unrepaired) this.order.report(range, reason);
@@ -296,32 +291,27 @@ export class RepairTask {
   }
 
   /** Continues after a range that all units have done. */
-  async #advance({ definition, border, range, writtenEnd }: Slice): Promise<void> {
+  async #advance({ definition, border, range, written }: Slice): Promise<void> {
     const { reach, schedule } = definition;
-    if (reach.repeatsRuns) this.#repeatedEnd = writtenEnd ?? range.end;
     const after = reach.repeatsRuns ? schedule.rangeOf(border).end : range.end;
     // The windows of other queries may have results without rows of their own.
     const skips = this.#points === 0 && reach.forward === "none" && after < this.#end;
     const start = skips ? later(after, await this.#nextPoint(definition, after)) : after;
     if (this.#points < FEW_POINTS) this.#windows = earlier(this.#windows * GROWTH, this.#maxWindows);
-    this.#start = start;
+    this.#start = this.#repeated?.advance(definition, written, start) ?? start;
     this.#nextUnit = 0;
     this.#points = 0;
   }
 
   /** Returns the time of the first source row or stored result that windows from `time` on may have. */
   async #nextPoint(definition: Definition, time: bigint): Promise<bigint> {
-    const { grid, reads, writes, timing, translated } = definition;
-    const back = translated === undefined ? 0n : roughTicks(timing.startBefore, this.#options.precision);
+    const { grid, reads, writes, timing, translated, reach } = definition;
+    const readsBack = translated !== undefined || reach.repeatsRuns;
+    const back = readsBack ? roughTicks(timing.startBefore, this.#options.precision) : 0n;
     const range = { start: grid.rowsOf({ start: time, end: time }).start - back, end: this.#end };
     const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
     const row = await readOutermostTime(read, { reads, patterns: reads }, range, "min_time");
     const result = await readOutermostTime(read, { reads, patterns: writes }, range, "min_time");
     return earlier(row ?? this.#end, result ?? this.#end);
   }
-}
-
-/** Returns the first run that computes a window with `time` or later ticks. */
-function firstRunFrom({ schedule }: Definition, time: bigint): bigint {
-  return later(schedule.firstReading(time), schedule.first);
 }

@@ -44,7 +44,7 @@ export class ResampleSchedule implements RunSchedule {
   }
 
   firstReading(time: bigint): bigint {
-    return time < this.first ? this.first : this.after(time);
+    return time < this.first ? earlier(this.after(time), this.first) : this.after(time);
   }
 
   /** The range ends at the run's time. `windowsOf` extends it to whole windows. */
