@@ -74,7 +74,8 @@ export function duplexOrder(given: () => NetFixture): void {
     while (accepted && sent < 2_000) {
       accepted = near.stream.write(message);
       sent++;
-      if (sent % 8 === 0) await sleep(given().clock, 1);
+      // The network may still take the queue during a pause, so there is none after the write that was refused.
+      if (accepted && sent % 8 === 0) await sleep(given().clock, 1);
     }
     expect(sent, "write has to answer false within some MiB").toBeLessThan(2_000);
     expect(near.stream.queuedBytes).toBeGreaterThan(0);
