@@ -11,6 +11,7 @@ const INFLUXQL = {
   slope: ["EVERY 5s FOR 20s", "derivative(mean(v))", ""],
   linear: ["FOR 40s", "mean(v)", "fill(linear)"],
   previous: ["FOR 30s", "mean(v)", "fill(previous)"],
+  straddling: ["EVERY 15s FOR 15s", "cumulative_sum(mean(v))", ""],
   total: ["EVERY 20s FOR 50s", "cumulative_sum(mean(v))", ""],
 } as const;
 
@@ -18,6 +19,7 @@ const SQL = {
   old: ["EVERY 10s FOR 30s", "v", `WHERE v * 1000 < now() - ${EPOCH_MS} - 20000`],
   points: ["EVERY 10s FOR 30s", `v + (now() - ${EPOCH_MS})`, ""],
   frequent: ["EVERY 5s FOR 20s", `sum(v) + (now() - ${EPOCH_MS})`, "GROUP BY time(10s)"],
+  filled: ["EVERY 10s FOR 20s", "integral(v)", "GROUP BY time(10s) FILL(previous)"],
   area: ["EVERY 20s FOR 30s", "integral(v)", "GROUP BY time(10s)"],
 } as const;
 
@@ -120,6 +122,40 @@ describe("overlapping runs give the results of punctual rows", () => {
     await site.cluster.run(150_000);
     await expectPunctual(site, [...rows]);
   });
+});
+
+it("a repair removes no result that it would write again", async () => {
+  const site = await withQueries([33, 63, 93]);
+  await site.runUntil(at(180));
+  const times = () => site.rows("SELECT mean * 0 FROM root.out.linear.h:a");
+  const before = await times();
+  await insert(site, [95]);
+  expect(before).toHaveLength(7);
+  while (site.nowMs() < at(205)) {
+    expect(await times()).toEqual(before);
+    await site.cluster.run(10);
+  }
+  expect(await site.rows(`SELECT mean FROM root.out.linear.h:a WHERE time = ${at(90)}`)).toEqual([`${at(90)} 94.5`]);
+});
+
+it("a REFRESH from 1970 ends soon, and keeps an imported result whose run lacks rows", async () => {
+  const site = await running();
+  const imported = [-90, -50].map((second) => `(${at(second)}, 777.5)`).join();
+  await site.sql(`INSERT INTO root.out.slope.h:a(time, derivative) VALUES ${imported}`);
+  await insert(site, [-92, -85, -75, -65, -55, -45]);
+  const select = "SELECT derivative(mean(v)) INTO out.autogen.slope FROM raw.autogen.m GROUP BY time(10s), h";
+  await site.createInfluxql("raw", "slope", `RESAMPLE FOR 30s BEGIN ${select} END`);
+  await site.sql(
+    create("q", "SELECT integral(v) INTO root.q.d(v) FROM root.raw.m.h:a GROUP BY time(10s) FILL(previous)"),
+  );
+  await site.sql("REFRESH CQ `raw.slope` FROM 1 TO now()", "REFRESH CQ q FROM 1 TO now()");
+  await site.cluster.run(30_000);
+  expect(await site.notes("SHOW CQS")).not.toContain("REFRESH");
+  expect(await site.rows(`SELECT count(v) FROM root.q.d WHERE time < ${EPOCH_MS}`)).toEqual(["6"]);
+  expect(await site.rows("SELECT derivative FROM root.out.slope.h:a")).toEqual([
+    `${at(-90)} 777.5`,
+    ...[-80, -70, -60, -50].map((second) => `${at(second)} 10`),
+  ]);
 });
 
 it("a skipped target gets the result of the last run of each window", async () => {

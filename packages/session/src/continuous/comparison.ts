@@ -9,7 +9,7 @@ import {
   levelsOf,
   type SelectIntoStatement,
 } from "@ringtide/sql";
-import { MAX_TIME, timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import { timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import { blockWithPoints, type TargetBlock } from "../into/blocks.ts";
 import type { Pattern } from "../into/paths.ts";
 import type { Computed } from "../into/select-into.ts";
@@ -18,18 +18,20 @@ import type { WorkingQuery } from "../queries.ts";
 import type { Finality, FinalityOf } from "./finality.ts";
 import { hullOf } from "./pending-changes.ts";
 import type { Protection } from "./protection.ts";
-import type { Repetition } from "./repeated-runs.ts";
 import type { RunRange } from "./schedule.ts";
 import { openAll, readByDevice, selectOf } from "./source-reads.ts";
 import { targetDevicesOf, type Unit } from "./units.ts";
 
+/** The times at which there is a result, by series. */
+export type ResultTimes = ReadonlyMap<string, ReadonlySet<bigint>>;
+
 interface ComparedSlice {
   /** The times of the results. */
   readonly rows: RunRange;
-  /** Set if the slice repeats a run, which may also compute results outside `rows`. */
-  readonly repetition?: Repetition;
   /** Earlier results are never removed, because an earlier run may have written them. */
   readonly removableFrom: bigint;
+  /** Set for a repeated run. It leaves these results alone, and all that are outside `rows`. */
+  readonly ofLaterRuns?: ResultTimes;
   /** Undefined means all. */
   readonly units: readonly Unit[] | undefined;
   /** True if the windows get their first results, even from a part of their rows. */
@@ -90,6 +92,10 @@ export class Comparison {
     this.#slice = slice;
   }
 
+  get results(): ResultTimes {
+    return this.#computed;
+  }
+
   /** Returns the blocks with only the points that differ from the target, and may replace it. */
   async differing(
     statement: SelectIntoStatement,
@@ -127,24 +133,21 @@ export class Comparison {
     hasSums: boolean,
   ): (time: bigint, value: Value) => boolean {
     const path = pathOf(target);
-    const { rows, repetition, protection, isMissed } = this.#slice;
+    const { rows, ofLaterRuns, protection } = this.#slice;
     const replacesFrom = protection?.replacesFrom(target);
+    const decided = ofLaterRuns?.get(path);
     const computed = this.#computed.get(path) ?? new Set();
     this.#computed.set(path, computed);
     return (time, value) => {
       this.#count();
-      if (repetition !== undefined && (time < rows.start || time >= rows.end)) return false;
+      if (ofLaterRuns !== undefined && (time < rows.start || time >= rows.end || decided?.has(time))) return false;
       computed.add(time);
       const known = stored?.values.get(time);
-      if (known === undefined) {
-        const isAdded = isMissed || time >= (horizon ?? time);
-        if (isAdded && protection !== undefined) repetition?.added.add(path, time);
-        return isAdded;
-      }
+      if (known === undefined) return this.#slice.isMissed || time >= (horizon ?? time);
       // The target may have another numeric type than the column.
       if (String(known) === String(value) || (hasSums && isSameSum(known, value))) return false;
       const isFinal = time < (replaceableFrom ?? time);
-      if (!isFinal && (time >= (replacesFrom ?? time) || repetition?.added.has(path, time) === true)) return true;
+      if (!isFinal && time >= (replacesFrom ?? time)) return true;
       if (!(Math.abs(Number(known) - Number(value)) <= ROUNDING * Math.abs(Number(known)))) this.#keep(time, isFinal);
       return false;
     };
@@ -155,10 +158,12 @@ export class Comparison {
     const stale = new Map<string, { readonly device: string; readonly ranges: string }[]>();
     for (const [path, { device, measurement, values, finality }] of this.#owned) {
       const computed = this.#computed.get(path);
+      const decided = this.#slice.ofLaterRuns?.get(path);
       const ranges: { readonly from: bigint; to: bigint }[] = [];
       let isAdjacent = false;
       for (const time of values.keys()) {
-        const isMissing = computed?.has(time) !== true && time >= this.#slice.removableFrom;
+        const hasResult = computed?.has(time) === true || decided?.has(time) === true;
+        const isMissing = !hasResult && time >= this.#slice.removableFrom;
         const isFinal = time < (finality.replaceableFrom ?? time);
         const isRemoved = isMissing && !isFinal && time >= (this.#slice.protection?.removesFrom ?? time);
         if (isMissing && !isRemoved) this.#keep(time, isFinal);
@@ -177,9 +182,8 @@ export class Comparison {
 
   #keep(time: bigint, isFinal: boolean): void {
     const range = { start: time, end: time + 1n };
-    const { changedFrom, repetition } = this.#slice;
-    if (isFinal && time >= changedFrom) this.kept = hullOf(this.kept, range);
-    if (!isFinal && time < (repetition?.recomputedFrom ?? MAX_TIME)) this.spared = hullOf(this.spared, range);
+    if (!isFinal) this.spared = hullOf(this.spared, range);
+    else if (time >= this.#slice.changedFrom) this.kept = hullOf(this.kept, range);
   }
 
   #count(): void {

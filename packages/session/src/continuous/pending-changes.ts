@@ -4,9 +4,6 @@ import type { RunRange } from "./schedule.ts";
 /** `written`: no row was removed. `removed`: some may have been. `unknown`: the data groups have lost track. */
 export type ChangeKind = "written" | "removed" | "unknown";
 
-/** `missed` windows may have no results yet. A `refresh` may begin before the query's first window. */
-export type RepairKind = "changes" | "missed" | "refresh" | "skipped";
-
 /** Changes that one task repairs together. */
 export interface ChangedRange extends RunRange {
   /** The changed range of each device. Undefined if any device may have changed. */

@@ -31,12 +31,16 @@ export const AFTER_SKIP: Protection = {
   reason: "they differ from their source rows, but were kept when skipped targets were filled in",
 };
 
-/** From `trackedFrom` on, the query has written its results itself, and horizons tell of all removed rows. */
+/**
+ * From `trackedFrom` on, the query has written its results itself, and horizons tell of all removed rows. No earlier result
+ * is replaced if its source begins after `neededFrom`.
+ */
 export async function protectionOfRefresh(
   read: Read,
   reads: readonly Pattern[],
   rows: RunRange,
   trackedFrom: bigint,
+  neededFrom: bigint,
 ): Promise<Protection | undefined> {
   if (rows.start >= trackedFrom) return undefined;
   const firsts = await readAggregates(read, selectOf(reads, { end: rows.end }, "min_time"));
@@ -46,7 +50,8 @@ export async function protectionOfRefresh(
     removesFrom: trackedFrom,
     replacesFrom: ({ sourceDevice, column }) => {
       const path = sourceDevice === undefined ? column.series : `${sourceDevice}.${column.series}`;
-      return earlier(series.has(path) ? (firsts.get(path) ?? MAX_TIME) : firstOfAll, trackedFrom);
+      const first = series.has(path) ? (firsts.get(path) ?? MAX_TIME) : firstOfAll;
+      return first > neededFrom ? trackedFrom : earlier(first, trackedFrom);
     },
     reason:
       "they were kept, because they may have been imported, or their source rows were deleted before the upgrade to 0.7.0",

@@ -3,11 +3,10 @@ import { hasKeyedTargets } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import { Comparison, type StaleResults } from "./comparison.ts";
+import { Comparison, type ResultTimes, type StaleResults } from "./comparison.ts";
 import type { Definition } from "./definition.ts";
 import { type Horizons, readHorizons } from "./horizons.ts";
 import type { Protection } from "./protection.ts";
-import type { Repetition } from "./repeated-runs.ts";
 import { creatorOf, type QueryParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { SetMembers } from "./set-horizons.ts";
@@ -21,10 +20,11 @@ export interface Slice {
   /** The value of `now()`. */
   readonly border: bigint;
   readonly range: RunRange;
-  readonly removableFrom: bigint;
   /** The part of `range` whose results may change. It is all of it, unless the slice repeats a run. */
   readonly written: RunRange;
-  readonly repetition?: Repetition;
+  readonly removableFrom: bigint;
+  /** Set if the slice repeats a run. */
+  readonly ofLaterRuns?: ResultTimes;
   /** Undefined means all. */
   readonly units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -36,6 +36,7 @@ export interface Slice {
 export interface SliceOutcome {
   /** The computed and stored points. */
   readonly points: number;
+  readonly results: ResultTimes;
   readonly warning: string | undefined;
   readonly skipsTargets: boolean;
   /** Results that may be wrong, with the reason. */
@@ -84,7 +85,7 @@ export async function repairSlice(
     await horizons.confirm();
     await removeResults(options, parts, slice, stale);
   }
-  return { points: comparison.points, warning, skipsTargets, unrepaired };
+  return { points: comparison.points, results: comparison.results, warning, skipsTargets, unrepaired };
 }
 
 /** A removed device is no part of a unit, but may have been one of its tag set. */

@@ -5,13 +5,14 @@ import { MAX_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
+import type { ResultTimes } from "./comparison.ts";
 import { type Definition, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
-import { type ChangedRange, hullOf, type RepairKind } from "./pending-changes.ts";
+import { type ChangedRange, hullOf } from "./pending-changes.ts";
 import { AFTER_LOSS, AFTER_SKIP, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
-import { RepeatedRuns } from "./repeated-runs.ts";
+import { type PastRuns, RepeatedRuns, withWholeRuns } from "./repeated-runs.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { SetMembers } from "./set-horizons.ts";
@@ -20,7 +21,8 @@ import { divisionOfTranslated } from "./translated-run.ts";
 import { listUnits, type Unit } from "./units.ts";
 
 export interface TaskOrder {
-  readonly kind: RepairKind;
+  /** `missed` windows may have no results yet. A `refresh` may begin before the query's first window. */
+  readonly kind: "changes" | "missed" | "refresh" | "skipped";
   readonly changed: ChangedRange;
   /** Called for results that may remain wrong. */
   readonly report: (range: RunRange, reason: string) => void;
@@ -46,7 +48,7 @@ const MARGIN_WINDOWS = 4n;
 /** Recomputes the windows that some changes reach, one slice at a time. Its ranges contain the ends of those windows. */
 export class RepairTask {
   /** All windows that end before this time are done. */
-  #start: bigint;
+  start: bigint;
   readonly order: TaskOrder;
   readonly #options: SessionServiceOptions;
   readonly #parts: QueryParts;
@@ -54,8 +56,6 @@ export class RepairTask {
   #isPrepared = false;
   #end: bigint;
   #changedFrom: bigint;
-  /** Set if the results depend on their runs. */
-  #repeated: RepeatedRuns | undefined;
   /** Undefined if the query cannot be divided. */
   #units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -65,6 +65,8 @@ export class RepairTask {
   /** The first unit that is not done for the current range, and the points that the others had. */
   #nextUnit = 0;
   #points = 0;
+  /** The runs for the current range and units, if the results depend on them. */
+  #repeated: RepeatedRuns | undefined;
   #maxDevices = MAX_DEVICES;
   #windows = FIRST_WINDOWS;
   #maxWindows = MAX_WINDOWS;
@@ -74,15 +76,9 @@ export class RepairTask {
     this.#parts = parts;
     this.#assignment = assignment;
     this.order = order;
-    this.#start = order.changed.start;
+    this.start = order.changed.start;
     this.#end = order.changed.end;
     this.#changedFrom = order.changed.start;
-  }
-
-  /** What another task would have to do if this one ended early. It is never empty, as overlapping runs may be left. */
-  get remaining(): RunRange {
-    const { start, end } = this.order.changed;
-    return { start: earlier(later(this.#start, start), end - 1n), end };
   }
 
   /** Does the next slice, and returns true if that was the last one. After an error, it can be called again. */
@@ -90,20 +86,23 @@ export class RepairTask {
     if (!this.#isPrepared) await this.#prepare(definition);
     const slice = this.#nextSlice(definition);
     if (slice === undefined) return true;
+    const windows = this.#repeated?.windows ?? slice.range;
     try {
-      await this.#repair(slice);
+      const results = await this.#repair(slice);
+      if (this.#repeated?.advance(definition, results) === true) return false;
     } catch (error) {
       if (isMovedHorizon(error)) return false;
       if (hasCode(error, "QUERY_TOO_LARGE", "QUERY_TIMEOUT") && this.#shrink(slice)) return false;
       if (!isErrorOfTarget(error) && !hasCode(error, "QUERY_TOO_LARGE")) throw error;
       // A run skips such targets too, as long as it can write others.
       const { code, message } = error as RingtideError;
-      if (code !== "QUERY_TOO_LARGE") this.order.onSkipped(slice.written);
+      if (code !== "QUERY_TOO_LARGE") this.order.onSkipped(windows);
       if (code === "QUERY_TOO_LARGE" || this.order.kind !== "skipped")
-        this.order.report(definition.grid.rowsOf(slice.written), `their repair failed with ${code}: ${message}`);
+        this.order.report(definition.grid.rowsOf(windows), `their repair failed with ${code}: ${message}`);
     }
+    this.#repeated = undefined;
     this.#nextUnit += slice.units?.length ?? Number.POSITIVE_INFINITY;
-    if (this.#nextUnit >= (this.#units?.length ?? 0)) await this.#advance(slice);
+    if (this.#nextUnit >= (this.#units?.length ?? 0)) await this.#advance(definition, windows.end);
     return this.#nextSlice(definition) === undefined;
   }
 
@@ -128,25 +127,27 @@ export class RepairTask {
     const { start, end, changedFrom } = isWidened ? await this.#widen(definition, limits) : this.#asOrdered();
     const horizons = await this.#horizonsOfUnits(definition);
     const finalBefore = this.#reportFinal(definition, limits, horizons);
-    this.#start = later(start, limits.start);
+    this.start = later(start, limits.start);
     // A missed window gets its result from the rows that are left.
-    if (kind !== "missed" && !definition.reach.repeatsRuns)
-      this.#start = later(this.#start, finalBefore ?? this.#start);
+    if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
     this.#end = earlier(end, limits.end);
     if (kind !== "missed" && end < limits.end) this.#end = grid.lastTimeOfFirstFrom(grid.floor(end - 1n)) + 1n;
+    if (definition.reach.repeatsRuns && (kind === "changes" || kind === "missed")) {
+      const whole = withWholeRuns(this.#pastRuns(definition), { start: this.start, end: this.#end });
+      this.start = later(whole.start, limits.start);
+      this.#end = whole.end;
+    }
     // Final results always differ from what is left of their rows, so only a known change makes them suspect.
     this.#changedFrom =
       changed.how === "unknown" ? MAX_TIME : grid.rowsOf({ start: changedFrom, end: changedFrom }).start;
     if (this.#keys !== undefined) this.#orderByHorizon(definition, horizons);
-    if (definition.reach.repeatsRuns)
-      this.#repeated = new RepeatedRuns(definition, kind, { start: this.#start, end: this.#end });
     this.#isPrepared = true;
   }
 
   /** Horizons outside the range have the same effect, so they do not divide the sets. */
   #orderByHorizon({ grid, timing, translated }: Definition, horizons: UnitHorizons): void {
     const back = roughTicks(timing.startBefore, this.#options.precision) + (translated?.lookBackTicks ?? 0n);
-    const first = this.#start - back;
+    const first = this.start - back;
     const finalUntil = (unit: Unit) => grid.floor(earlier(later(horizons.get(unit) ?? first, first), this.#end) - 1n);
     const known = new Map(this.#units?.map((unit) => [unit, finalUntil(unit)]));
     this.#units = Array.from(known)
@@ -219,8 +220,10 @@ export class RepairTask {
   }
 
   #nextSlice(definition: Definition): Slice | undefined {
-    const { schedule, grid } = definition;
+    const { schedule, grid, reach } = definition;
     const { next = schedule.first } = this.#assignment;
+    // The schedule goes back if the clocks were ahead.
+    const end = earlier(this.#end, writtenRangeOf(definition, next).end);
     if (this.#units?.length === 0) return undefined;
     const slice = {
       assignment: this.#assignment,
@@ -230,16 +233,21 @@ export class RepairTask {
       isMissed: this.order.kind === "missed",
       changedFrom: this.#changedFrom,
     };
-    if (this.#repeated !== undefined) {
-      const run = this.#repeated.next(definition, next, this.#unexpiredFrom(definition));
+    if (this.start >= end) return undefined;
+    if (reach.repeatsRuns) {
+      const runs = this.#pastRuns(definition);
+      this.#repeated ??= new RepeatedRuns(runs, { start: this.start, end });
+      const run = this.#repeated.current(runs, this.#unexpiredFrom(definition));
       return run && { ...slice, ...run };
     }
-    // The schedule goes back if the clocks were ahead.
-    const end = earlier(this.#end, writtenRangeOf(definition, next).end);
-    if (this.#start >= end) return undefined;
     const ticks = this.#windows * windowTicksOf(definition, this.#options.precision);
-    const range = { start: this.#start, end: earlier(this.#start + ticks, end) };
+    const range = { start: this.start, end: earlier(this.start + ticks, end) };
     return { ...slice, border: next - 1n, range, written: range, removableFrom: grid.rowsOf(range).start };
+  }
+
+  #pastRuns(definition: Definition): PastRuns {
+    const { next = definition.schedule.first } = this.#assignment;
+    return { definition, next, isBackfill: this.order.kind === "refresh" };
   }
 
   /** Returns undefined for the whole query. */
@@ -253,30 +261,33 @@ export class RepairTask {
     return all.slice(this.#nextUnit, end);
   }
 
-  async #repair(slice: Slice): Promise<void> {
+  async #repair(slice: Slice): Promise<ResultTimes> {
     const { start, end } = slice.definition.grid.rowsOf(slice.written);
-    if (start >= end) return;
+    if (start >= end) return new Map();
     const protection = await this.#protectionOf(slice);
     const outcome = await repairSlice(this.#options, this.#parts, slice, protection);
-    const { points, warning, unrepaired, skipsTargets } = outcome;
+    const { points, warning, unrepaired, skipsTargets, results } = outcome;
     this.#points = Math.max(this.#points, points);
     if (warning !== undefined) this.#assignment.warn(warning);
     if (skipsTargets) this.order.onSkipped(slice.written);
     // The run has reported these targets, and the windows will be tried again.
-    if (skipsTargets && this.order.kind === "skipped") return;
+    if (skipsTargets && this.order.kind === "skipped") return results;
     for (const [range, reason] of unrepaired) this.order.report(range, reason);
+    return results;
   }
 
   async #protectionOf({ definition, range, units }: Slice): Promise<Protection | undefined> {
     if (this.order.changed.how === "unknown") return AFTER_LOSS;
     if (this.order.kind === "skipped") return AFTER_SKIP;
     if (this.order.kind !== "refresh") return undefined;
-    const { grid, reads } = definition;
+    const { grid, reads, reach, translated } = definition;
     const within = units?.flatMap(({ devices }) => devices);
     const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, within);
     const { hasUntrackedData } = this.#options.cluster.metaState;
     const trackedFrom = hasUntrackedData ? MAX_TIME : grid.rowsOf(writtenRangeOf(definition)).start;
-    return await protectionOfRefresh(read, reads, grid.rowsOf(range), trackedFrom);
+    const rows = grid.rowsOf(range);
+    const neededFrom = reach.repeatsRuns ? rows.start - (translated?.lookBackTicks ?? 0n) : MAX_TIME;
+    return await protectionOfRefresh(read, reads, rows, trackedFrom, neededFrom);
   }
 
   /** Returns false if the slice cannot be smaller. */
@@ -287,31 +298,34 @@ export class RepairTask {
       this.#maxWindows = this.#windows;
     } else if (units.length > 1) this.#maxDevices = Math.ceil(units.length / Number(GROWTH));
     else return false;
+    this.#repeated = undefined;
     return true;
   }
 
   /** Continues after a range that all units have done. */
-  async #advance({ definition, border, range, written }: Slice): Promise<void> {
-    const { reach, schedule } = definition;
-    const after = reach.repeatsRuns ? schedule.rangeOf(border).end : range.end;
-    // The windows of other queries may have results without rows of their own.
-    const skips = this.#points === 0 && reach.forward === "none" && after < this.#end;
+  async #advance(definition: Definition, after: bigint): Promise<void> {
+    const { forward, repeatsRuns } = definition.reach;
+    // The windows of other queries may have results without rows of their own. Repeating every run would take too long.
+    const skips = this.#points === 0 && (forward === "none" || repeatsRuns) && after < this.#end;
     const start = skips ? later(after, await this.#nextPoint(definition, after)) : after;
     if (this.#points < FEW_POINTS) this.#windows = earlier(this.#windows * GROWTH, this.#maxWindows);
-    this.#start = this.#repeated?.advance(definition, written, start) ?? start;
+    this.start = start;
     this.#nextUnit = 0;
     this.#points = 0;
   }
 
-  /** Returns the time of the first source row or stored result that windows from `time` on may have. */
+  /** Returns the time of the first source row or stored result that windows from `time` on may have, or of its run. */
   async #nextPoint(definition: Definition, time: bigint): Promise<bigint> {
     const { grid, reads, writes, timing, translated, reach } = definition;
-    const readsBack = translated !== undefined || reach.repeatsRuns;
-    const back = readsBack ? roughTicks(timing.startBefore, this.#options.precision) : 0n;
-    const range = { start: grid.rowsOf({ start: time, end: time }).start - back, end: this.#end };
+    const runTicks = roughTicks(timing.startBefore, this.#options.precision);
+    const back = translated !== undefined || reach.repeatsRuns ? runTicks : 0n;
+    const ahead = reach.repeatsRuns ? runTicks : 0n;
+    const range = { start: grid.rowsOf({ start: time, end: time }).start - back, end: this.#end + ahead };
     const read = readAsCreator(this.#options, this.#parts, this.#assignment, definition, undefined);
     const row = await readOutermostTime(read, { reads, patterns: reads }, range, "min_time");
     const result = await readOutermostTime(read, { reads, patterns: writes }, range, "min_time");
-    return earlier(row ?? this.#end, result ?? this.#end);
+    const point = earlier(row ?? range.end, result ?? range.end);
+    if (!reach.repeatsRuns) return point;
+    return withWholeRuns(this.#pastRuns(definition), { start: point, end: point + 1n }).start;
   }
 }

@@ -256,16 +256,16 @@ export class Repairs implements PollReader, BackgroundWork {
     return undefined;
   }
 
-  #saveMissed({ remaining }: RepairTask, isDone: boolean): void {
-    const missed = isDone ? undefined : { from: String(remaining.start), to: String(remaining.end) };
+  #saveMissed({ start, order }: RepairTask, isDone: boolean): void {
+    const missed = isDone ? undefined : { from: String(start), to: String(order.changed.end) };
     this.#assignment.update({ missed });
   }
 
-  #saveSkipped({ remaining }: RepairTask, isDone: boolean, startedMs: number): void {
+  #saveSkipped({ start, order }: RepairTask, isDone: boolean, startedMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.#attempt.workedMs += nowMs - startedMs;
     const { workedMs, skipped } = this.#attempt;
-    this.#saveUnwritten(isDone ? skipped : hullOf(skipped, remaining));
+    this.#saveUnwritten(isDone ? skipped : hullOf(skipped, { start, end: order.changed.end }));
     if (!isDone) return;
     const doubledMs = Math.min(2 * this.#skipPauseMs, LONGEST_SKIP_PAUSE_MS);
     this.#skipPauseMs = skipped === undefined ? FIRST_SKIP_PAUSE_MS : doubledMs;

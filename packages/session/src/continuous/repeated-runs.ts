@@ -1,46 +1,22 @@
 /*
  * Some results depend on the run that computes them, as with now(). If runs overlap, a window has the result of the last
- * one that gave it any. A repair therefore repeats all runs of a window in order, and writes no other windows.
+ * one that gave it any. A repair therefore repeats all runs of a window, the latest first, and so writes each result once.
+ * The ranges here contain the ends of windows.
  */
 
 import { earlier, later } from "@ringtide/query";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { MIN_TIME } from "@ringtide/tsfile";
+import type { ResultTimes } from "./comparison.ts";
 import { type Definition, rangeOfRun } from "./definition.ts";
-import type { RepairKind } from "./pending-changes.ts";
 import type { RunRange } from "./schedule.ts";
 
-/** Further results are not recorded, and are reported if a later run would replace them. */
-const MAX_ADDED = 500_000;
-
-/** The results that the runs of one repair have added. Its later runs may replace them despite a protection. */
-export class AddedResults {
-  readonly #paths = new Map<bigint, Set<string>>();
-  #count = 0;
-
-  add(path: string, time: bigint): void {
-    if (this.#count >= MAX_ADDED || this.has(path, time)) return;
-    this.#paths.set(time, (this.#paths.get(time) ?? new Set<string>()).add(path));
-    this.#count++;
-  }
-
-  has(path: string, time: bigint): boolean {
-    return this.#paths.get(time)?.has(path) === true;
-  }
-
-  forgetBefore(end: bigint): void {
-    for (const [time, paths] of this.#paths) {
-      if (time >= end) continue;
-      this.#paths.delete(time);
-      this.#count -= paths.size;
-    }
-  }
-}
-
-/** What a repeated run must know of the others. */
-export interface Repetition {
-  readonly added: AddedResults;
-  /** A later run computes the results from this time on again, so it means nothing if they differ. */
-  readonly recomputedFrom: bigint;
+/** The runs of a query that can be repeated. */
+export interface PastRuns {
+  readonly definition: Definition;
+  /** The first run that has not taken place. */
+  readonly next: bigint;
+  /** If true, they include the runs that would have preceded the query's first one. */
+  readonly isBackfill: boolean;
 }
 
 interface RepeatedRun {
@@ -48,63 +24,94 @@ interface RepeatedRun {
   readonly range: RunRange;
   readonly written: RunRange;
   readonly removableFrom: bigint;
-  readonly repetition: Repetition;
+  readonly ofLaterRuns: ResultTimes;
 }
 
-/** Chooses the runs that one repair repeats. Its ranges contain the ends of windows. */
-export class RepeatedRuns {
-  readonly #kind: RepairKind;
-  readonly #added = new AddedResults();
-  /** The windows to write. */
-  readonly #start: bigint;
-  #end: bigint;
-  /** A run that begins before this time adds all its windows to them. */
-  readonly #changedEnd: bigint;
-  /** The next run is the first that reads this time. */
-  #next: bigint;
+/** Runs at the ends of a part are repeated for the next one too, so a part is this many times as long as they overlap. */
+const OVERLAPS_PER_PART = 2n;
 
-  constructor(definition: Definition, kind: RepairKind, { start, end }: RunRange) {
-    // InfluxQL may compute a window before it has ended.
-    const floor = (time: bigint): bigint => (kind === "missed" ? time : definition.grid.floor(time));
-    const isOfWholeRuns = kind === "changes" || kind === "missed";
-    this.#kind = kind;
-    this.#start = isOfWholeRuns ? rangeOfRun(definition, this.#runFrom(definition, floor(start))).start : start;
-    this.#end = end;
-    this.#changedEnd = isOfWholeRuns ? end : MIN_TIME;
-    this.#next = floor(kind === "changes" ? this.#start : start);
+/** The runs of the first part of a range. */
+export class RepeatedRuns {
+  readonly windows: RunRange;
+  readonly #ofLaterRuns = new Map<string, Set<bigint>>();
+  /** The runs to repeat. The last one is the current one. */
+  readonly #borders: bigint[] = [];
+  /** The run after all that were listed. */
+  #following: bigint;
+
+  constructor(runs: PastRuns, { start, end }: RunRange) {
+    const { definition } = runs;
+    const first = firstRunWith(runs, start);
+    const overlap = rangeOfRun(definition, first).end - rangeOfRun(definition, runAfter(definition, first)).start;
+    const last = firstRunWith(runs, start + OVERLAPS_PER_PART * later(overlap, 0n));
+    this.windows = { start, end: earlier(end, rangeOfRun(definition, last).end) };
+    this.#following = first;
   }
 
-  /** Returns undefined if all are done. `scheduled` is the first run that has not taken place. */
-  next(definition: Definition, scheduled: bigint, unexpiredFrom: bigint): RepeatedRun | undefined {
+  /** A run that has taken place meanwhile comes first, so that the older ones leave its results alone. */
+  current(runs: PastRuns, unexpiredFrom: bigint): RepeatedRun | undefined {
+    const { definition } = runs;
     const { schedule, grid } = definition;
-    const rowsOfRun = (time: bigint): RunRange => grid.rowsOf(rangeOfRun(definition, time));
-    const border = this.#runFrom(definition, this.#next);
+    for (const border of runsFrom(runs, this.#following, this.windows.end)) {
+      this.#borders.push(border);
+      this.#following = runAfter(definition, border);
+    }
+    const border = this.#borders.at(-1);
+    if (border === undefined) return undefined;
     const whole = rangeOfRun(definition, border);
     const range = { start: later(whole.start, unexpiredFrom), end: whole.end };
-    const end = range.start < this.#changedEnd ? later(this.#end, range.end) : this.#end;
-    if (border >= scheduled || range.start >= end) return undefined;
-    const following = schedule.after(border);
+    const isFirst = border === schedule.first && !runs.isBackfill;
     return {
       border,
       range,
-      written: { start: later(range.start, this.#start), end: earlier(range.end, end) },
-      removableFrom: border === schedule.first ? grid.rowsOf(range).start : rowsOfRun(border - 1n).end,
-      repetition: { added: this.#added, recomputedFrom: following < scheduled ? rowsOfRun(following).start : MAX_TIME },
+      written: { start: later(range.start, this.windows.start), end: earlier(range.end, this.windows.end) },
+      removableFrom: isFirst ? MIN_TIME : grid.rowsOf(rangeOfRun(definition, border - 1n)).end,
+      ofLaterRuns: this.#ofLaterRuns,
     };
   }
 
-  /** Continues with the first run that reads `time`. Returns the time before which all windows are done. */
-  advance(definition: Definition, written: RunRange, time: bigint): bigint {
-    const range = rangeOfRun(definition, this.#runFrom(definition, time));
-    this.#end = later(this.#end, written.end);
-    this.#next = time;
-    this.#added.forgetBefore(definition.grid.rowsOf(range).start);
-    return range.start;
+  /** Ends the current run, which has had these results. Returns false if it was the last one. */
+  advance(definition: Definition, results: ResultTimes): boolean {
+    this.#borders.pop();
+    const border = this.#borders.at(-1);
+    if (border === undefined) return false;
+    const { end } = definition.grid.rowsOf(rangeOfRun(definition, border));
+    for (const path of new Set([...this.#ofLaterRuns.keys(), ...results.keys()])) {
+      const times = [...(this.#ofLaterRuns.get(path) ?? []), ...(results.get(path) ?? [])];
+      this.#ofLaterRuns.set(path, new Set(times.filter((time) => time < end)));
+    }
+    return true;
   }
+}
 
-  /** A REFRESH also executes the runs that would have preceded the query's first one. */
-  #runFrom({ schedule }: Definition, time: bigint): bigint {
-    const border = schedule.firstReading(time);
-    return this.#kind === "refresh" ? border : later(border, schedule.first);
+/** Extends a range by all other windows of its runs. */
+export function withWholeRuns(runs: PastRuns, range: RunRange): RunRange {
+  if (range.start >= range.end) return range;
+  const { definition } = runs;
+  const first = rangeOfRun(definition, firstRunWith(runs, range.start));
+  let { end } = range;
+  for (const border of runsFrom(runs, firstRunWith(runs, end - 1n), range.end))
+    end = later(end, rangeOfRun(definition, border).end);
+  return { start: earlier(range.start, first.start), end };
+}
+
+/** Yields the runs from `first` on that begin before `end`. */
+function* runsFrom({ definition, next }: PastRuns, first: bigint, end: bigint): Generator<bigint> {
+  for (let border = first; border < next; border = runAfter(definition, border)) {
+    if (rangeOfRun(definition, border).start >= end) return;
+    yield border;
   }
+}
+
+/** Returns the first run whose range ends after `time`. InfluxQL may compute a window before it has ended. */
+function firstRunWith({ definition, isBackfill }: PastRuns, time: bigint): bigint {
+  const { schedule, grid, translated } = definition;
+  let border = schedule.firstReading(translated === undefined ? time : grid.floor(time));
+  if (!isBackfill) border = later(border, schedule.first);
+  while (rangeOfRun(definition, border).end <= time) border = runAfter(definition, border);
+  return border;
+}
+
+function runAfter({ schedule }: Definition, border: bigint): bigint {
+  return schedule.firstReading(schedule.rangeOf(border).end);
 }

@@ -66,7 +66,7 @@ export class ResampleSchedule implements RunSchedule {
 
   /** Returns the start of the first window that had not ended at the previous run, or when the query was created. */
   incompleteFrom(border: bigint): bigint {
-    return this.#windowAt(border <= this.first ? border : this.upTo(border - 1n))[0];
+    return this.#windowAt(border === this.first ? border : this.upTo(border - 1n))[0];
   }
 
   windowStartFrom(time: bigint): bigint {
