@@ -158,6 +158,54 @@ it("a REFRESH from 1970 ends soon, and keeps an imported result whose run lacks 
   ]);
 });
 
+describe("with a result in every window", () => {
+  async function withQuery(resample: string, item: string, createdAt: number) {
+    const site = await running();
+    await site.fill("root.raw.m", at(-60), 400);
+    await site.sql("CREATE DATABASE root.out");
+    await site.runUntil(at(createdAt));
+    const select = `SELECT ${item} AS v INTO out.autogen.m FROM raw.autogen.m GROUP BY time(10s)`;
+    await site.createInfluxql("raw", "q", `RESAMPLE ${resample} BEGIN ${select} END`);
+    const between = (from: number, to: number) =>
+      site.rows(`SELECT v FROM root.out.m WHERE time >= ${at(from)} AND time < ${at(to)}`);
+    return { ...site, between };
+  }
+
+  it("restarts remove no result of a query WITHOUT REPAIR", async () => {
+    const site = await withQuery("FOR 60s", "derivative(mean(v))", 12);
+    await site.runUntil(at(92));
+    const before = await site.between(0, 90);
+    await site.sql(
+      "ALTER CQ `raw.q` WITHOUT REPAIR",
+      `DELETE FROM root.raw.m.v WHERE time >= ${at(40)} AND time < ${at(60)}`,
+    );
+    for (const forMs of [3000, 80_000, 3000]) await site.switchOff(forMs);
+    await site.cluster.run(30_000);
+    expect(before).toHaveLength(9);
+    expect(await site.between(0, 90)).toEqual(before);
+  });
+
+  it("a REFRESH goes on after a first run without windows", async () => {
+    const site = await withQuery("EVERY 15s FOR 15s", "cumulative_sum(mean(v))", 27);
+    await site.runUntil(at(95));
+    const before = await site.between(50, 60);
+    await site.sql(`DELETE FROM root.out.m.v WHERE time = ${at(50)}`, `REFRESH CQ \`raw.q\` FROM ${at(-30)} TO now()`);
+    await site.cluster.run(30_000);
+    expect(before).toHaveLength(1);
+    expect(await site.between(50, 60)).toEqual(before);
+  });
+
+  it("a late row removes no backfilled result", async () => {
+    const site = await withQuery("FOR 30s", "moving_average(mean(v), 3)", 22);
+    await site.runUntil(at(25));
+    await site.sql(`REFRESH CQ \`raw.q\` FROM ${at(-30)} TO now()`);
+    await site.runUntil(at(95));
+    await site.fill("root.raw.m", at(21.5), 1);
+    await site.cluster.run(30_000);
+    expect(await site.between(-10, 50)).toHaveLength(6);
+  });
+});
+
 it("a skipped target gets the result of the last run of each window", async () => {
   const site = await running();
   for (const device of ["a", "b"]) await site.fill(`root.raw.${device}`, EPOCH_MS, 200);

@@ -25,6 +25,13 @@ import { targetDevicesOf, type Unit } from "./units.ts";
 /** The times at which there is a result, by series. */
 export type ResultTimes = ReadonlyMap<string, ReadonlySet<bigint>>;
 
+/** What a repeated run tells the earlier ones. */
+export interface RunResults {
+  readonly times: ResultTimes;
+  /** True if a stored result is neither its own nor that of a later run. */
+  readonly leavesStored: boolean;
+}
+
 interface ComparedSlice {
   /** The times of the results. */
   readonly rows: RunRange;
@@ -87,13 +94,15 @@ export class Comparison {
   readonly #computed = new Map<string, Set<bigint>>();
   /** The stored points that must have a result, by series. */
   readonly #owned = new Map<string, StoredSeries & { readonly finality: Finality }>();
+  #leavesStored = false;
 
   constructor(slice: ComparedSlice) {
     this.#slice = slice;
   }
 
-  get results(): ResultTimes {
-    return this.#computed;
+  /** Call it after `findStale`. */
+  get results(): RunResults {
+    return { times: this.#computed, leavesStored: this.#leavesStored };
   }
 
   /** Returns the blocks with only the points that differ from the target, and may replace it. */
@@ -165,6 +174,7 @@ export class Comparison {
         const hasResult = computed?.has(time) === true || decided?.has(time) === true;
         const isMissing = !hasResult && time >= this.#slice.removableFrom;
         const isFinal = time < (finality.replaceableFrom ?? time);
+        if (!hasResult && !isMissing && !isFinal) this.#leavesStored = true;
         const isRemoved = isMissing && !isFinal && time >= (this.#slice.protection?.removesFrom ?? time);
         if (isMissing && !isRemoved) this.#keep(time, isFinal);
         const last = ranges.at(-1);

@@ -3,7 +3,7 @@ import { hasKeyedTargets } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import { Comparison, type ResultTimes, type StaleResults } from "./comparison.ts";
+import { Comparison, type ResultTimes, type RunResults, type StaleResults } from "./comparison.ts";
 import type { Definition } from "./definition.ts";
 import { type Horizons, readHorizons } from "./horizons.ts";
 import type { Protection } from "./protection.ts";
@@ -36,7 +36,7 @@ export interface Slice {
 export interface SliceOutcome {
   /** The computed and stored points. */
   readonly points: number;
-  readonly results: ResultTimes;
+  readonly results: RunResults;
   readonly warning: string | undefined;
   readonly skipsTargets: boolean;
   /** Results that may be wrong, with the reason. */

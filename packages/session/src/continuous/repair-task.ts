@@ -1,18 +1,18 @@
 import { hasCode, type RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { roughTicks } from "@ringtide/sql";
-import { MAX_TIME } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
-import type { ResultTimes } from "./comparison.ts";
+import type { RunResults } from "./comparison.ts";
 import { type Definition, windowTicksOf, writtenRangeOf } from "./definition.ts";
 import { firstUnexpiredTime, isMovedHorizon, readHorizons } from "./horizons.ts";
 import { afterNextPoints, marginAfter, marginBefore } from "./neighbors.ts";
 import { type ChangedRange, hullOf } from "./pending-changes.ts";
 import { AFTER_LOSS, AFTER_SKIP, type Protection, protectionOfRefresh } from "./protection.ts";
 import { FINAL, repairSlice, type Slice, seriesOfUnits } from "./repair-slice.ts";
-import { type PastRuns, RepeatedRuns, withWholeRuns } from "./repeated-runs.ts";
+import { firstRunWith, type PastRuns, RepeatedRuns, withWholeRuns } from "./repeated-runs.ts";
 import { type QueryParts, readAsCreator } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
 import { SetMembers } from "./set-horizons.ts";
@@ -56,6 +56,8 @@ export class RepairTask {
   #isPrepared = false;
   #end: bigint;
   #changedFrom: bigint;
+  /** Where the change begins, before `start` is extended to whole runs. */
+  #reachedFrom: bigint;
   /** Undefined if the query cannot be divided. */
   #units: readonly Unit[] | undefined;
   /** Set if the units are tag sets. */
@@ -79,6 +81,7 @@ export class RepairTask {
     this.start = order.changed.start;
     this.#end = order.changed.end;
     this.#changedFrom = order.changed.start;
+    this.#reachedFrom = order.changed.start;
   }
 
   /** Does the next slice, and returns true if that was the last one. After an error, it can be called again. */
@@ -89,7 +92,7 @@ export class RepairTask {
     const windows = this.#repeated?.windows ?? slice.range;
     try {
       const results = await this.#repair(slice);
-      if (this.#repeated?.advance(definition, results) === true) return false;
+      if (this.#repeated?.advance(this.#pastRuns(definition), results) === true) return false;
     } catch (error) {
       if (isMovedHorizon(error)) return false;
       if (hasCode(error, "QUERY_TOO_LARGE", "QUERY_TIMEOUT") && this.#shrink(slice)) return false;
@@ -132,10 +135,11 @@ export class RepairTask {
     if (kind !== "missed" && !definition.reach.repeatsRuns) this.start = later(this.start, finalBefore ?? this.start);
     this.#end = earlier(end, limits.end);
     if (kind !== "missed" && end < limits.end) this.#end = grid.lastTimeOfFirstFrom(grid.floor(end - 1n)) + 1n;
+    this.#reachedFrom = this.start;
     if (definition.reach.repeatsRuns && (kind === "changes" || kind === "missed")) {
       const whole = withWholeRuns(this.#pastRuns(definition), { start: this.start, end: this.#end });
       this.start = later(whole.start, limits.start);
-      this.#end = whole.end;
+      if (kind === "changes") this.#end = whole.end;
     }
     // Final results always differ from what is left of their rows, so only a known change makes them suspect.
     this.#changedFrom =
@@ -246,8 +250,20 @@ export class RepairTask {
   }
 
   #pastRuns(definition: Definition): PastRuns {
-    const { next = definition.schedule.first } = this.#assignment;
-    return { definition, next, isBackfill: this.order.kind === "refresh" };
+    const { schedule } = definition;
+    const { kind, changed } = this.order;
+    const { next = schedule.first } = this.#assignment;
+    const all = { definition, first: MIN_TIME, firstChanged: MIN_TIME, next };
+    switch (kind) {
+      case "refresh":
+        return all;
+      case "changes":
+        return { ...all, firstChanged: firstRunWith({ definition, first: schedule.first }, this.#reachedFrom) };
+      case "missed":
+        return { ...all, first: later(schedule.firstReading(changed.start), schedule.first) };
+      case "skipped":
+        return { ...all, first: schedule.first };
+    }
   }
 
   /** Returns undefined for the whole query. */
@@ -261,9 +277,9 @@ export class RepairTask {
     return all.slice(this.#nextUnit, end);
   }
 
-  async #repair(slice: Slice): Promise<ResultTimes> {
+  async #repair(slice: Slice): Promise<RunResults> {
     const { start, end } = slice.definition.grid.rowsOf(slice.written);
-    if (start >= end) return new Map();
+    if (start >= end) return { times: new Map(), leavesStored: true };
     const protection = await this.#protectionOf(slice);
     const outcome = await repairSlice(this.#options, this.#parts, slice, protection);
     const { points, warning, unrepaired, skipsTargets, results } = outcome;

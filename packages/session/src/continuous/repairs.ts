@@ -257,7 +257,9 @@ export class Repairs implements PollReader, BackgroundWork {
   }
 
   #saveMissed({ start, order }: RepairTask, isDone: boolean): void {
-    const missed = isDone ? undefined : { from: String(start), to: String(order.changed.end) };
+    // A task may begin before its range, and the next one must not go back again from there.
+    const from = later(start, order.changed.start);
+    const missed = isDone ? undefined : { from: String(from), to: String(order.changed.end) };
     this.#assignment.update({ missed });
   }
 

@@ -6,17 +6,19 @@
 
 import { earlier, later } from "@ringtide/query";
 import { MIN_TIME } from "@ringtide/tsfile";
-import type { ResultTimes } from "./comparison.ts";
+import type { ResultTimes, RunResults } from "./comparison.ts";
 import { type Definition, rangeOfRun } from "./definition.ts";
 import type { RunRange } from "./schedule.ts";
 
-/** The runs of a query that can be repeated. */
+/** The runs that a repair may repeat. */
 export interface PastRuns {
   readonly definition: Definition;
+  /** If it precedes the query's first run, they include those that would have taken place, as for a backfill. */
+  readonly first: bigint;
+  /** Earlier runs have not read the change. They are repeated only while a stored result may be theirs. */
+  readonly firstChanged: bigint;
   /** The first run that has not taken place. */
   readonly next: bigint;
-  /** If true, they include the runs that would have preceded the query's first one. */
-  readonly isBackfill: boolean;
 }
 
 interface RepeatedRun {
@@ -60,7 +62,7 @@ export class RepeatedRuns {
     if (border === undefined) return undefined;
     const whole = rangeOfRun(definition, border);
     const range = { start: later(whole.start, unexpiredFrom), end: whole.end };
-    const isFirst = border === schedule.first && !runs.isBackfill;
+    const isFirst = border === schedule.first && border === runs.first;
     return {
       border,
       range,
@@ -70,11 +72,11 @@ export class RepeatedRuns {
     };
   }
 
-  /** Ends the current run, which has had these results. Returns false if it was the last one. */
-  advance(definition: Definition, results: ResultTimes): boolean {
+  /** Ends the current run. Returns false if it was the last one. */
+  advance({ definition, firstChanged }: PastRuns, { times: results, leavesStored }: RunResults): boolean {
     this.#borders.pop();
     const border = this.#borders.at(-1);
-    if (border === undefined) return false;
+    if (border === undefined || (border < firstChanged && !leavesStored)) return false;
     const { end } = definition.grid.rowsOf(rangeOfRun(definition, border));
     for (const path of new Set([...this.#ofLaterRuns.keys(), ...results.keys()])) {
       const times = [...(this.#ofLaterRuns.get(path) ?? []), ...(results.get(path) ?? [])];
@@ -103,12 +105,12 @@ function* runsFrom({ definition, next }: PastRuns, first: bigint, end: bigint): 
   }
 }
 
-/** Returns the first run whose range ends after `time`. InfluxQL may compute a window before it has ended. */
-function firstRunWith({ definition, isBackfill }: PastRuns, time: bigint): bigint {
+/** Returns the first run with windows that end after `time`. InfluxQL may compute a window before it has ended. */
+export function firstRunWith({ definition, first }: Pick<PastRuns, "definition" | "first">, time: bigint): bigint {
   const { schedule, grid, translated } = definition;
-  let border = schedule.firstReading(translated === undefined ? time : grid.floor(time));
-  if (!isBackfill) border = later(border, schedule.first);
-  while (rangeOfRun(definition, border).end <= time) border = runAfter(definition, border);
+  let border = later(schedule.firstReading(translated === undefined ? time : grid.floor(time)), first);
+  const hasWindows = ({ start, end }: RunRange): boolean => end > later(start, time);
+  while (!hasWindows(rangeOfRun(definition, border))) border = runAfter(definition, border);
   return border;
 }
 
