@@ -206,6 +206,16 @@ describe("with a result in every window", () => {
   });
 });
 
+it("a REFRESH ends although every run has an empty range", async () => {
+  const site = await running();
+  await insert(site, [-5]);
+  // With months of 30 days, the range would have two days.
+  const select = "SELECT integral(v) INTO root.out.q(v) FROM root.raw.m.h:a GROUP BY (1d, 7d)";
+  await site.sql(create("q", select, "RESAMPLE EVERY 7d RANGE 362d, 12mo"), "REFRESH CQ q FROM 2021-01-01 TO now()");
+  await site.cluster.run(30_000);
+  expect(await site.notes("SHOW CQS")).not.toContain("REFRESH");
+});
+
 it("a skipped target gets the result of the last run of each window", async () => {
   const site = await running();
   for (const device of ["a", "b"]) await site.fill(`root.raw.${device}`, EPOCH_MS, 200);

@@ -97,20 +97,20 @@ export function withWholeRuns(runs: PastRuns, range: RunRange): RunRange {
   return { start: earlier(range.start, first.start), end };
 }
 
-/** Yields the runs from `first` on that begin before `end`. */
+/** Yields the runs from `first` on that begin before `end`, or have an empty range up to there. */
 function* runsFrom({ definition, next }: PastRuns, first: bigint, end: bigint): Generator<bigint> {
   for (let border = first; border < next; border = runAfter(definition, border)) {
-    if (rangeOfRun(definition, border).start >= end) return;
+    const range = rangeOfRun(definition, border);
+    if (range.start >= end && range.end > end) return;
     yield border;
   }
 }
 
-/** Returns the first run with windows that end after `time`. InfluxQL may compute a window before it has ended. */
+/** Returns the first run whose range ends after `time`. InfluxQL may compute a window before it has ended. */
 export function firstRunWith({ definition, first }: Pick<PastRuns, "definition" | "first">, time: bigint): bigint {
   const { schedule, grid, translated } = definition;
   let border = later(schedule.firstReading(translated === undefined ? time : grid.floor(time)), first);
-  const hasWindows = ({ start, end }: RunRange): boolean => end > later(start, time);
-  while (!hasWindows(rangeOfRun(definition, border))) border = runAfter(definition, border);
+  while (rangeOfRun(definition, border).end <= time) border = runAfter(definition, border);
   return border;
 }
 
