@@ -175,7 +175,8 @@ it(`stores every row once, however often sync clients disconnect and resend (SEE
     // A change made directly in the target cluster survives when the sync client resends the range.
     const point = `${random.pick(DEVICES)}.a ${random.below(TIMES)}`;
     const [path = "", time] = point.split(" ");
-    if (random.chance(0.5)) {
+    // In the first ranges, the series may not exist yet, and DELETE would fail.
+    if (random.chance(0.5) && expected.keys().some((key) => key.startsWith(`${path} `))) {
       expected.delete(point);
       await session.execute(`DELETE FROM ${path} WHERE time = ${time}`);
     } else {
